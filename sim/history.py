@@ -34,8 +34,7 @@ _FLUSH_EVERY_S = 0.25
 class Outcome(StrEnum):
     OK = "OK"
     FAILED = "FAILED"
-    INDETERMINATE = "UNSURE"
-    UNSURE = INDETERMINATE  # the name in the first release, and still the value in history files
+    INDETERMINATE = "UNSURE"  # as history files have it
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,14 +12,12 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
 
-from sim import released_names
 from sim.backends.capabilities import Capability
 from sim.backends.control import Control, HostLoad, Limits, OneOffResult, ServerState, Usage
 from sim.backends.effects import Effect, Safeguard
 from sim.clock import Clock
 from sim.errors import RigError, Unreachable
 from sim.history import TIME_DECIMALS, History, Observation, Outcome
-from sim.released_names import also_called
 from sim.servers.kinds import KINDS
 from sim.servers.protocol import Servers
 from sim.support.contention import Contention, Meter, NoMeter
@@ -45,7 +43,6 @@ __all__ = [
     "Scenario",
     "ScenarioContext",
     "ServerState",
-    "Stage",
     "Usage",
 ]
 
@@ -116,11 +113,6 @@ class ScenarioContext:
         )
 
 
-Stage = ScenarioContext
-Alone = OneOffResult
-"""The names that scenarios written for the first release import."""
-
-
 @dataclass(frozen=True, slots=True)
 class Evidence:
     """Everything a judge receives: one attempt's observations, the topology, and the images that ran.
@@ -146,7 +138,6 @@ class LongForm:
         return parameters.get("minutes", 0.0) > self.above_minutes
 
 
-@also_called(released_names.SCENARIO)
 @dataclass(frozen=True, slots=True)
 class Scenario:
     """One claim and how it is tested.

@@ -15,7 +15,6 @@ from sim.backends.power_loss import VolatileDisks
 from sim.backends.probing.network import PodNetwork
 from sim.backends.undo import ActiveFault
 from sim.errors import RigError
-from sim.released_names import CONTROL
 from sim.servers.protocols.dump_protocol import DumpClient
 from sim.topology.plan.model import FileSpec
 from sim.topology.policy.objects import Pod
@@ -305,9 +304,9 @@ class _Refusing:
     _lacks: Mapping[Capability, str]
 
     def __getattr__(self, name: str) -> Any:
-        capability = _CAPABILITY_OF.get(CONTROL.get(name, name))
+        capability = _CAPABILITY_OF.get(name)
         if capability is None or capability not in self._lacks:
-            return getattr(self._control, CONTROL.get(name, name))
+            return getattr(self._control, name)
 
         def refuse(*_arguments: Any, **_options: Any) -> NoReturn:
             raise RigError(

@@ -18,7 +18,6 @@ from sim.checks.causes import absent
 from sim.checks.findings import Findings, first_and_count
 from sim.errors import Refused, SimError
 from sim.history import Observation, Outcome, only
-from sim.released_names import CONTEXT, also_takes
 from sim.scenario import Evidence, ScenarioContext
 from sim.support.waiting import poll
 from sim.verdict import Status, Verdict, worst
@@ -39,11 +38,6 @@ class Inconclusive(str):
     __slots__ = ()
 
 
-Doubt = Inconclusive
-"""Its name in the first release."""
-
-
-@also_takes(CONTEXT)
 def ask(context: ScenarioContext, op: str, target: str, question: Callable[[], Any], **detail: Any) -> Any:
     """Sends one question to a server and records the answer as ``value``. Returns the answer, or None.
 
@@ -186,7 +180,6 @@ def every(*judges: Judge) -> Judge:
     return judge
 
 
-@also_takes(CONTEXT)
 def until(
     context: ScenarioContext, read: Callable[[], Any], satisfied: Callable[[Any], bool], deadline_s: float
 ) -> Any:
@@ -197,7 +190,6 @@ def until(
     return answer
 
 
-@also_takes(CONTEXT)
 def observe_state(context: ScenarioContext, server: str) -> None:
     """Records the container's state, which distinguishes a stopped server from one that only failed to answer."""
 

@@ -15,15 +15,13 @@ _NAMED = {
     "readme": "README.md",
     "code": "docs/architecture.md",
     "scenarios": "docs/reference/scenarios/README.md",
+    "rules": "docs/reference/audit-rules.md",
     "contract": "compose/CONTRACT.md",
     "compose": "compose/README.md",
     "contributing": "CONTRIBUTING.md",
     "changelog": "CHANGELOG.md",
 }
 """The pages that are not named after their file. A wheel installs the same paths below ``share/doc/sim``."""
-
-_ALIASES = {"verify-drills": "drills", "reproducing": "drills", "rules": "audit-rules"}
-"""Other names of pages, such as those of pages that a release had."""
 
 _INSTALLED_README = "share/doc/sim/README.md"
 _MOST_GUESSES = 5
@@ -42,8 +40,7 @@ def docs(*, page: str | None) -> None:
     if page is None:
         width = max(map(len, known))
         for name, path in known.items():
-            if name not in _ALIASES:
-                click.echo(f"{name:<{width}}  {path}")
+            click.echo(f"{name:<{width}}  {path}")
         click.echo(f"\nsim docs PAGE prints one, and sim docs RULE explains a rule. The files are in {folder}")
     elif page in known:
         with unredacted():  # the logins in its examples are no secrets
@@ -81,8 +78,7 @@ def pages(folder: Path) -> dict[str, str]:
     """Name → path below ``folder``, of every page."""
     files = sorted((folder / "docs").glob("*.md")) + sorted((folder / "docs").glob("*/*.md"))
     by_file = {file.stem: file.relative_to(folder).as_posix() for file in files}
-    found = {"readme": _NAMED["readme"], **by_file, **_NAMED}
-    return {**{alias: found[name] for alias, name in _ALIASES.items()}, **found}
+    return {"readme": _NAMED["readme"], **by_file, **_NAMED}
 
 
 def manual_folder() -> Path:

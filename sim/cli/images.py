@@ -108,8 +108,6 @@ def ensure(
 
     lock = load_lock(lock_path)
     wanted = components or lock.servers
-    if "kubernetes-node" in wanted and "metrics-server" in lock.components.keys() - set(wanted):
-        wanted = (*wanted, "metrics-server")  # scripts for release 0.3 prepare an offline cluster so
     found = ensure_images(
         wanted, say=say, offline=offline, from_source=frozenset(from_source), lock=lock, ask_again=True
     )

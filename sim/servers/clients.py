@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, cast
 
 from sim.clock import Clock, SystemClock
-from sim.released_names import SERVERS, also_called
 from sim.servers.connector import Connector
 from sim.servers.endpoint import EndpointLookup, Exec, ExecStream, LocalSocket
 from sim.servers.exporters import connect as metrics
@@ -37,7 +36,6 @@ if TYPE_CHECKING:
     from sim.servers.traefik.client import TraefikServer
 
 
-@also_called(SERVERS)
 class LiveServers:
     """Implements :class:`sim.servers.protocol.Servers` for real servers. Creating one opens no connection."""
 

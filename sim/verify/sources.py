@@ -22,7 +22,7 @@ from sim.manifests.read.charts import DEFAULT_RELEASE, ChartOptions
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.read.paths import read_paths
 from sim.manifests.read.streams import STANDARD_INPUT, is_pipe, read_pipe
-from sim.manifests.units.finding import Unit, chosen, find_units, has_units_named
+from sim.manifests.units.finding import Unit, chosen, find_units
 from sim.manifests.units.named import Named
 from sim.support.programs import program_path
 from sim.support.redaction import GATE
@@ -164,12 +164,7 @@ class Sources:
     def all_units(self) -> list[Unit]:
         self._learn_settings()
         charts = ChartOptions(self.values, self.release, lambda: program_path("helm"), self.settings, pull=self.pull)
-        units = find_units(self.paths, charts, self.namespace or self.named.namespace, self.base, named=self.named)
-        if has_units_named(self.units, units) or self.named != Named():
-            return units
-        # The name may be that of one Application below a root.
-        released = find_units(self.paths, charts, self.namespace, self.base, as_released=True)
-        return released if has_units_named(self.units, released) else units
+        return find_units(self.paths, charts, self.namespace or self.named.namespace, self.base, named=self.named)
 
     def _learn_settings(self) -> None:
         """They also fill in the placeholders of plain manifests, and the report's commands repeat them."""

@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import docker
+from sim.scenarios.platform.shoppers import enrol
 
-from scenarios.platform.shoppers import enrol
 from sim.actions.faults.by_hand import context_on
 from sim.backends.containers.stack import open_stack
 from sim.checks.statistics.percentiles import percentile

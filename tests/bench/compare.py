@@ -16,8 +16,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import docker
+from sim.scenarios.throughput.requests import requests_of
 
-from scenarios.throughput.requests import requests_of
 from sim.backends.containers import labels
 from sim.backends.containers.development.builds import renew, with_plan
 from sim.backends.containers.stack import LiveStack, open_stack

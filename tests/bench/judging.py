@@ -16,7 +16,7 @@ _LINES = 1_000_000
 _JUDGE = """
 import json, resource, sys, time
 from pathlib import Path
-from scenarios import SCENARIOS
+from sim.scenarios import SCENARIOS
 from sim.checks.judging import judge_history
 from sim.topology.load import load_topology
 scenario, topology = SCENARIOS[sys.argv[1]], load_topology()

@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any
 
 import docker
+from sim.scenarios.isolation.checks.edge_selections import UNDOCUMENTED_PORT, every_edge, node_edges
 
-from scenarios.isolation.checks.edge_selections import UNDOCUMENTED_PORT, every_edge, node_edges
 from sim.backends.containers.stack import LiveStack, open_stack
 from sim.backends.probing.model import Listener, Question, Reach
 from sim.backends.probing.network import PodNetwork

@@ -6,7 +6,8 @@ import functools
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 
-from scenarios.conformance.table import SCENARIOS
+from sim.scenarios.conformance.table import SCENARIOS
+
 from sim.backends.memory.images import fake_images
 from sim.backends.memory.platform import FakePlatform
 from sim.checks.judging import judge

@@ -8,11 +8,11 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from sim.scenarios.isolation.checks.edge_observations import SILENT
 
-from scenarios import SCENARIOS
-from scenarios.isolation.checks.edge_observations import SILENT
 from sim.checks import operations as ops
 from sim.history import Observation, Outcome
+from sim.scenarios import SCENARIOS
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, judged, run
 

@@ -6,11 +6,10 @@ from dataclasses import replace
 from fnmatch import filter as matching
 
 import pytest
+from sim.scenarios.as_written import table
+from sim.scenarios.as_written.checks.damage import Demonstration, Form
+from sim.scenarios.corrections import DEPENDENTS
 
-from scenarios import SCENARIOS
-from scenarios.as_written import table
-from scenarios.as_written.checks.damage import Demonstration, Form
-from scenarios.corrections import DEPENDENTS
 from sim.backends.memory.images import fake_images
 from sim.checks import operations as ops
 from sim.checks.closing import verdict_of
@@ -18,6 +17,7 @@ from sim.checks.corrections import must_change
 from sim.checks.judging import judge
 from sim.history import Observation, Outcome
 from sim.scenario import Capability, Evidence
+from sim.scenarios import SCENARIOS
 from sim.topology.load import parse_topology
 from sim.topology.model import Topology
 from sim.verdict import Status, Subject

@@ -6,9 +6,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 import pytest
+from sim.scenarios.kubernetes.checks.controls import note_control
 
-from scenarios import SCENARIOS
-from scenarios.kubernetes.checks.controls import note_control
 from sim.checks import operations as ops
 from sim.checks.facts import Fact, ask, equals, until
 from sim.checks.findings import Findings
@@ -18,6 +17,7 @@ from sim.run.live_verdict import LiveVerdict
 from sim.run.scenario_runner import ScenarioRunner
 from sim.run.session import Session
 from sim.scenario import Evidence, Scenario, ScenarioContext
+from sim.scenarios import SCENARIOS
 from sim.support.contention import Contention, Period
 from sim.verdict import Status, Verdict
 from tests.fake.platform_rehearsal import FakePlatformRun, topology

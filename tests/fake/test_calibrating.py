@@ -6,9 +6,9 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from sim.scenarios.throughput.capacity_model import capacity_model
+from sim.scenarios.throughput.knee import Ladder
 
-from scenarios.throughput.capacity_model import capacity_model
-from scenarios.throughput.knee import Ladder
 from sim.backends.containers import engine, inventory, stack
 from sim.backends.containers.saved.calibrations import latest_calibration
 from sim.backends.memory.platform import FakePlatform

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from scenarios import scenarios_for
-from scenarios.platform.bad_messages import bad_messages
-from scenarios.throughput.capacity_model import capacity_model
-from scenarios.throughput.knee import Ladder
+from sim.scenarios.platform.bad_messages import bad_messages
+from sim.scenarios.throughput.capacity_model import capacity_model
+from sim.scenarios.throughput.knee import Ladder
+
 from sim.backends.memory.images import fake_images
 from sim.backends.memory.platform import FakePlatform
 from sim.checks import operations as ops
@@ -18,6 +18,7 @@ from sim.record import ScenarioResult
 from sim.run.scenario_runner import ScenarioRunner
 from sim.run.selection import applicable, select
 from sim.scenario import Evidence, Scenario
+from sim.scenarios import scenarios_for
 from sim.servers.planning.pods import build_plan
 from sim.topology.model import Topology
 from sim.verdict import Status

@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.edge.table import SCENARIOS
 
-from scenarios.edge.table import SCENARIOS
 from sim.backends.memory.platform import FakePlatform
 from sim.history import Outcome
 from sim.servers.fail2ban.fake import Fail2BanBugs
@@ -111,7 +111,7 @@ def test_a_doubtful_flood_is_repeated_a_few_times(
     name: str, doubts: list[bool], floods: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     answers = iter(doubts)
-    monkeypatch.setattr("scenarios.edge.outages.is_doubtful", lambda *_: next(answers))
+    monkeypatch.setattr("sim.scenarios.edge.outages.is_doubtful", lambda *_: next(answers))
     run = FakePlatformRun(_BY_NAME[name])
     result = run.execute()
     assert (result.verdict, sum(o.op == "flood" for o in run.observations)) == (Status.PASS, floods)

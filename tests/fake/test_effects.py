@@ -10,10 +10,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from sim.scenarios.isolation.mutants_mysql import is_held
+from sim.scenarios.isolation.mutations import MUTATIONS
 
-from scenarios import SCENARIOS
-from scenarios.isolation.mutants_mysql import is_held
-from scenarios.isolation.mutations import MUTATIONS
 from sim.backends.effects import Effect, Safeguard, Stopped
 from sim.backends.interface import FoundStack
 from sim.backends.kubernetes.shared.backend import NamedContext
@@ -24,6 +23,7 @@ from sim.backends.preparing import StackOptions, read_topology_file
 from sim.checks.operations import MUTANT
 from sim.run.placement import assign, places_for
 from sim.scenario import Scenario
+from sim.scenarios import SCENARIOS
 from sim.servers.object_store.policies import allowing
 from sim.servers.rabbitmq.permission_probes import Patterns
 from sim.verdict import Status

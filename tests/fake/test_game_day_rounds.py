@@ -9,12 +9,12 @@ from functools import partial
 from pathlib import Path
 
 import pytest
+from sim.scenarios.failover.durability import redis_storage
+from sim.scenarios.failover.game_days import game_day, game_day_long
+from sim.scenarios.failover.game_days.game_day_clusters import CLUSTER_KINDS
+from sim.scenarios.failover.game_days.game_day_round import Targets
+from sim.scenarios.recovery.cluster_drill import wait_until_complete
 
-from scenarios.failover.durability import redis_storage
-from scenarios.failover.game_days import game_day, game_day_long
-from scenarios.failover.game_days.game_day_clusters import CLUSTER_KINDS
-from scenarios.failover.game_days.game_day_round import Targets
-from scenarios.recovery.cluster_drill import wait_until_complete
 from sim.actions.faults.by_hand import context_on
 from sim.backends.memory.platform import FakePlatform
 from sim.backends.preparing import StackOptions, fake_stack

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.limits.table import SCENARIOS
 
-from scenarios.limits.table import SCENARIOS
 from sim.checks.closing import counts
 from sim.checks.operations import LIMITED
 from sim.errors import RigError

@@ -8,12 +8,12 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.contract import table as contract
+from sim.scenarios.platform import table as platform
+from sim.scenarios.platform.bad_messages import bad_messages
+from sim.scenarios.platform.commit_kills import orders_killed_at_commit
+from sim.scenarios.platform.last_items import last_items
 
-from scenarios.contract import table as contract
-from scenarios.platform import table as platform
-from scenarios.platform.bad_messages import bad_messages
-from scenarios.platform.commit_kills import orders_killed_at_commit
-from scenarios.platform.last_items import last_items
 from sim.checks.operations import INTENT
 from sim.history import Outcome
 from sim.scenario import Scenario

@@ -8,8 +8,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.observability.pod_state import SCENARIOS
 
-from scenarios.observability.pod_state import SCENARIOS
 from sim.backends.memory.platform import FakePlatform
 from sim.checks import operations as ops
 from sim.verdict import Status

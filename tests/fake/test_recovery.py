@@ -8,10 +8,10 @@ from types import SimpleNamespace
 from typing import Any, NoReturn
 
 import pytest
+from sim.scenarios.failover.durability import StorageServer, take_inventory
+from sim.scenarios.recovery import cluster_drill
+from sim.scenarios.recovery.table import SCENARIOS
 
-from scenarios.failover.durability import StorageServer, take_inventory
-from scenarios.recovery import cluster_drill
-from scenarios.recovery.table import SCENARIOS
 from sim.actions.load import writing
 from sim.checks.operations import BACKUP, INTENT, MIGRATION, SURVIVORS_INVENTORY
 from sim.errors import Unreachable

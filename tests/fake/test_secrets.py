@@ -10,8 +10,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from sim.scenarios.secrets.table import SCENARIOS
 
-from scenarios.secrets.table import SCENARIOS
 from sim.backends.memory.platform import FakePlatform
 from sim.backends.undo import apply_all
 from sim.checks import operations as ops
@@ -182,7 +182,7 @@ def test_the_stored_steps_undo_an_aborted_rotation(step: str, monkeypatch: pytes
         raise RigError("killed")
 
     monkeypatch.setattr(rotator_of("redis"), step, die)
-    monkeypatch.setattr("scenarios.secrets.sessions.apply_all", die)
+    monkeypatch.setattr("sim.scenarios.secrets.sessions.apply_all", die)
     drill = run(_BY_NAME["secrets/rotation-shared"])
     assert drill.result.verdict is Status.UNKNOWN
     assert "products-service-2" in drill.platform.broker.users

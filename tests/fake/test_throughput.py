@@ -7,12 +7,12 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 
 import pytest
+from sim.scenarios.throughput import autoscaling_live
+from sim.scenarios.throughput import table as throughput
+from sim.scenarios.throughput.broker_loss import broker_loss
+from sim.scenarios.throughput.capacity_model import capacity_model
+from sim.scenarios.throughput.knee import Ladder, knee
 
-from scenarios.throughput import autoscaling_live
-from scenarios.throughput import table as throughput
-from scenarios.throughput.broker_loss import broker_loss
-from scenarios.throughput.capacity_model import capacity_model
-from scenarios.throughput.knee import Ladder, knee
 from sim.backends.memory.images import fake_images
 from sim.backends.memory.platform import FakePlatform
 from sim.checks.judging import judge

@@ -5,8 +5,8 @@ from __future__ import annotations
 import itertools
 
 import pytest
+from sim.scenarios.throughput.table import SCENARIOS
 
-from scenarios.throughput.table import SCENARIOS
 from sim.backends.memory.platform import FakePlatform
 from sim.checks.operations import CONTROL_PUBLISH, PUBLISH, SEGMENT
 from sim.servers.rabbitmq.fake.streams import FakePipeline

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 
-from scenarios import SCENARIOS
 from sim.backends.preparing import StackOptions, planner, read_topology_file
 from sim.cli.app import cli
 from sim.cli.reference import command_reference
@@ -16,6 +15,7 @@ from sim.manifests.render.documented import documented_images
 from sim.report.explanation import render_rule_reference
 from sim.report.file_reference.files import reference_files
 from sim.report.scenario_table import render_scenarios
+from sim.scenarios import SCENARIOS
 from sim.services.contract.environment import EVERY_SERVICE
 from sim.services.contract.events import EVENTS
 from sim.services.contract.queues import service_queues

@@ -14,7 +14,6 @@ from sim.backends.memory.network import FakePodNetwork, Flaws
 from sim.backends.memory.power_loss import FakeDisks
 from sim.backends.undo import ActiveFault
 from sim.errors import RigError
-from sim.released_names import CONTROL, also_called
 from sim.servers.fake.processes import FakeProcesses
 from sim.servers.mysql import fake as fake_mysql
 from sim.servers.mysql.fake_dumping import FakeDumpClient
@@ -51,7 +50,6 @@ class NetworkCommand:
     stdin: str
 
 
-@also_called(CONTROL)
 class FakeControl:
     """Operations on the modelled containers for faults and checks.
 

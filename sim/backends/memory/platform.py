@@ -15,7 +15,6 @@ from sim.backends.memory.resetting import FakeResets
 from sim.backends.reset_report import Reset
 from sim.clock import Clock
 from sim.errors import RigError, Unreachable
-from sim.released_names import SERVERS, also_called
 from sim.servers.alertmanager import fake as fake_alerting
 from sim.servers.certificate_monitor.exporter import WINDOW_END
 from sim.servers.exporters.fake import FakeExporterServer, FakeHost
@@ -181,7 +180,6 @@ class FakePlatform(FakeReportData):
         return metrics(Scrape(server, path, parameter, *models)) if metrics else None
 
 
-@also_called(SERVERS)
 class FakeServers:
     """Typed clients of one modelled platform."""
 

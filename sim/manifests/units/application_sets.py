@@ -40,8 +40,6 @@ class _NotFollowedError(Exception):
 
 def _targets(application_set: Manifest, scope: Scope) -> list[Target | Unread]:
     """Returns what it deploys. Each generator is followed or not, apart from the others."""
-    if scope.as_released:
-        return [elsewhere(application_set, "generates Applications, which are not followed", "spec", "generators")]
     generation = _Generation(application_set, scope)
     found: list[Target | Unread] = []
     for index, generator in enumerate(entries(at(application_set.data, "spec", "generators"))):

@@ -77,9 +77,8 @@ class _Chart:
         self._given = scope.charts
         self._release = release_name_for(folder) if folder in scope.named_apart else scope.charts.release
         self._namespace = namespace
-        known = installations_of(folder, scope.repository)
-        self._helmfile = next((installation for installation in known if installation.is_helmfile), None)
-        self.installations = [] if scope.as_released else known
+        self.installations = installations_of(folder, scope.repository)
+        self._helmfile = next((installation for installation in self.installations if installation.is_helmfile), None)
 
     def variant(self, values: Path | None = None, *, is_named: bool = False) -> Part:
         """With one of its values files, or with the user's."""

@@ -55,7 +55,7 @@ def followed_parts(sets: Sequence[ManifestSet], scope: Scope, root: Path) -> tup
             path = path.parent if path.name == "flux-system" and path != root else path
             application = branch.by.id.name if branch.by else ""
             part = Part(path, manifests, application=application, cluster=branch.cluster, roots=frozenset(own_roots))
-            parts.append(part if scope.as_released else replace(part, environment=_environment_of(branch)))
+            parts.append(replace(part, environment=_environment_of(branch)))
             covered |= manifests.entries
     return _each_once([part for part in parts if part.manifests.read or part.manifests.failures]), covered
 

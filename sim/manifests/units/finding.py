@@ -120,7 +120,6 @@ def find_units(
     base: Path,
     *,
     named: Named | None = None,
-    as_released: bool = False,
 ) -> list[Unit]:
     """At least one, which may be empty. Only a single path is searched. Raises BadInput as ``read_paths`` does."""
     roots, base, named = existing(paths, charts), base.resolve(), named or Named()
@@ -130,7 +129,7 @@ def find_units(
         return [Unit("", ManifestSet((), ()), base)]
     variables = {**named.variables, **dict(setting.split("=", 1) for setting in charts.settings if "=" in setting)}
     inside = next(iter((*roots, *(release.chart.resolve() for release in named.releases))), base)
-    scope = Scope(Repository.around(inside), charts, variables, as_released=as_released)
+    scope = Scope(Repository.around(inside), charts, variables)
     if len(roots) > 1 or named != Named():
         return _named_units(roots, named, scope, namespace, base)
     groups, notes = _groups(roots[0], scope, namespace)
@@ -182,11 +181,6 @@ def has_manifests(folder: Path) -> bool:
     return bool(found.builds or found.charts) or any(read_file(file, named=folder).read for file in found.files)
 
 
-def has_units_named(names: Sequence[str], units: Sequence[Unit]) -> bool:
-    known = {name for unit in units for name in (unit.name, unit.name.partition(":")[0])}
-    return known.issuperset(map(os.path.normpath, names))
-
-
 def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
     """Returns the units of these names, or all. The first is for the live steps. Raises BadInput."""
     known = {unit.name: unit for unit in units}
@@ -227,8 +221,7 @@ def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
 
 def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], ManifestSet]:
     """Tests and examples are read only where nothing else has a workload."""
-    unlikely = (is_seldom_deployed,) if scope.as_released else (is_seldom_deployed, is_shelved)
-    for rules in ((is_never_deployed, *unlikely), (is_never_deployed,), ()):
+    for rules in ((is_never_deployed, is_seldom_deployed, is_shelved), (is_never_deployed,), ()):
         skipped: list[Path] = []
 
         def skip(folder: Path, rules: Sequence[Callable[[Path], bool]] = rules, skipped: list[Path] = skipped) -> bool:

@@ -115,7 +115,7 @@ class _Following:
         chain = [by]
         while (parent := self._parents.get(chain[-1])) and parent not in chain:
             chain.append(parent)
-        return chain[-1] if chain[-1] in self._parents.values() and not self._scope.as_released else None
+        return chain[-1] if chain[-1] in self._parents.values() else None
 
     def _take(self, found: ManifestSet, branch: Branch, above: tuple[Manifest, ...]) -> None:
         branch.sets.append(found)
@@ -136,7 +136,7 @@ class _Following:
     def _queue(self, pending: _Pending) -> None:
         by = pending.by
         of_argo = [parent for parent in pending.above if parent.id.group == argo_cd.APPLICATION.group]
-        top = of_argo[0] if of_argo and not self._scope.as_released else None
+        top = of_argo[0] if of_argo else None
         known = self._seen.get((None, by.id)) or self._seen.get((top, by.id))
         if top and not known:  # its file may leave the namespace to the Application above it
             known = self._seen.get((None, replace(by.id, namespace="")))

@@ -30,7 +30,7 @@ def read_parts(found: Found, scope: Scope, namespace: str) -> tuple[list[Part], 
     plain = [manifests for manifests in sets if manifests.paths[0] in files and (manifests.read or manifests.failures)]
     built = [without_flux_itself(manifests) for manifests in sets if manifests.paths[0] not in files]
     parts, covered = followed_parts([*_by_folder(plain), *built], scope, found.root)
-    for chart in () if scope.as_released else found.charts:
+    for chart in found.charts:
         if chart / CHART_FILE not in covered and renders_applications(chart):
             parts += deployed_by_chart(chart, scope, namespace, found.root)
             covered.update({chart / CHART_FILE}, *(part.manifests.entries for part in parts))

@@ -38,8 +38,6 @@ class Scope:
     charts: ChartOptions
     variables: Mapping[str, str]
     objects: dict[tuple[str, str, str], Manifest] = field(default_factory=dict)
-    as_released: bool = False
-    """Whether to form the units of releases up to 0.5, whose names users have in their scripts and settings."""
     named_apart: Collection[Path] = ()
     """The charts that get their folder's name as the release name, in place of the default."""
 

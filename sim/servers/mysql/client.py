@@ -8,7 +8,6 @@ from contextlib import contextmanager
 from typing import Any
 
 from sim.errors import Refused
-from sim.released_names import STORE, also_called
 from sim.servers.endpoint import Endpoint, Exec, LocalSocket
 from sim.servers.mysql import contents, holders
 from sim.servers.mysql.admin import quoted_account, quoted_identifier, quoted_text
@@ -33,7 +32,6 @@ SYSTEM_SCHEMAS = frozenset({"information_schema", "mysql", "performance_schema",
 _NEEDS_SUPER = frozenset({"1227", "1419"})
 
 
-@also_called(STORE)
 class MySqlServer:
     """``user`` and ``password`` are the server's application account; ``root_password`` is for the local socket."""
 

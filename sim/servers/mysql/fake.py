@@ -8,7 +8,6 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sim.errors import Refused, RigError
-from sim.released_names import STORE, also_called
 from sim.servers.fake.ledger_store import DAMAGE, FakeEntries, FakeLedgerStore
 from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
@@ -154,7 +153,6 @@ def _execute(state: FakeMySqlState, statement: str, plugin: str) -> None:
         )
 
 
-@also_called(STORE)
 class FakeSqlServer:
     """The client of one in-memory MySQL."""
 

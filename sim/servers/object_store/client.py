@@ -18,7 +18,6 @@ from minio.lifecycleconfig import Expiration, LifecycleConfig, NoncurrentVersion
 from minio.versioningconfig import VersioningConfig
 
 from sim.errors import Refused, Unreachable
-from sim.released_names import STORE, also_called
 from sim.servers.endpoint import Endpoint
 from sim.servers.object_store import restoring
 from sim.servers.object_store.contents import Objects
@@ -43,7 +42,6 @@ _NO_POLICY = "NoSuchBucketPolicy"
 _ALREADY_THERE = frozenset({"BucketAlreadyOwnedByYou", "BucketAlreadyExists"})
 
 
-@also_called(STORE)
 class S3Server:
     """``console`` is None where the server has no console port; :meth:`console` then raises Unreachable."""
 

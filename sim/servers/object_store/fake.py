@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sim.errors import Refused, Unreachable
-from sim.released_names import STORE, also_called
 from sim.servers.fake.ledger_store import FakeEntries, FakeLedgerStore
 from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
@@ -87,7 +86,6 @@ def set_up(spec: ServerSpec, documented: DocumentedStore) -> FakeObjectState:
     return FakeObjectState(buckets, 200 if any(port.name == "console" for port in spec.ports) else None)
 
 
-@also_called(STORE)
 class FakeObjectStore:
     """The S3 client, with the administrator's key."""
 

@@ -12,7 +12,6 @@ from redis.client import NEVER_DECODE
 from redis.retry import Retry
 
 from sim.errors import Refused, Unreachable
-from sim.released_names import STORE, also_called
 from sim.servers.endpoint import Endpoint
 from sim.servers.protocol import Answer
 from sim.servers.redis import holders
@@ -23,7 +22,6 @@ _CONNECT_TIMEOUT_S = 2.0
 _READ_TIMEOUT_S = 5.0
 
 
-@also_called(STORE)
 class RedisServer:
     """``kept_prefix``: :meth:`clear` keeps the keys of database 0 that begin with it; empty to keep none."""
 

@@ -8,7 +8,6 @@ from dataclasses import dataclass, field, replace
 from typing import Self
 
 from sim.errors import Refused
-from sim.released_names import STORE, also_called
 from sim.servers.fake.ledger_store import FakeEntries, FakeLedgerStore
 from sim.servers.fake.model import Model
 from sim.servers.fake.processes import FakeProcesses
@@ -115,7 +114,6 @@ def boot(spec: ServerSpec, substitute: Callable[[str], str]) -> FakeRedisState:
     return FakeRedisState(spec.image.version, password, settings, users=users, booted=dict(settings))
 
 
-@also_called(STORE)
 class FakeCacheServer:
     """The client of one in-memory Redis."""
 

@@ -10,8 +10,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from sim.scenarios.isolation.edges import SCENARIOS as EDGES
 
-from scenarios.isolation.edges import SCENARIOS as EDGES
 from sim.backends.containers.engine import connect
 from sim.backends.containers.lifecycle import start_stack
 from sim.backends.containers.network.pod_network import EnginePodNetwork

@@ -7,14 +7,14 @@ from collections.abc import Iterator, Mapping
 from contextlib import closing
 
 import pytest
+from sim.scenarios.isolation import broker, cache, mutants_broker, mutants_cache, mutants_mysql, mutants_store, mysql
+from sim.scenarios.isolation import object_store as store
+from sim.scenarios.isolation.checks import mysql as mysql_checks
+from sim.scenarios.isolation.checks.access import SQL, Access, observed_table
+from sim.scenarios.isolation.checks.mutations import Mutations, by_mutant
+from sim.scenarios.isolation.databases import DATABASES
+from sim.scenarios.isolation.mutant import Mutant, play
 
-from scenarios.isolation import broker, cache, mutants_broker, mutants_cache, mutants_mysql, mutants_store, mysql
-from scenarios.isolation import object_store as store
-from scenarios.isolation.checks import mysql as mysql_checks
-from scenarios.isolation.checks.access import SQL, Access, observed_table
-from scenarios.isolation.checks.mutations import Mutations, by_mutant
-from scenarios.isolation.databases import DATABASES
-from scenarios.isolation.mutant import Mutant, play
 from sim.backends.containers.engine import connect
 from sim.backends.containers.lifecycle import start_stack
 from sim.backends.containers.stack import LiveStack

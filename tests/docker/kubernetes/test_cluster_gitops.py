@@ -6,9 +6,9 @@ import random
 
 import pytest
 from click.testing import CliRunner
+from sim.scenarios.kubernetes.checks import gitops as checks
+from sim.scenarios.kubernetes.gitops_trial import trial
 
-from scenarios.kubernetes.checks import gitops as checks
-from scenarios.kubernetes.gitops_trial import trial
 from sim.backends.kubernetes.gitops import asking
 from sim.backends.kubernetes.gitops.application import APPLICATIONS, NAMESPACE
 from sim.backends.kubernetes.running import RunningCluster

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import random
 
-from scenarios.kubernetes.table import ON_THE_API_SERVER
+from sim.scenarios.kubernetes.table import ON_THE_API_SERVER
+
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.under_test import BareCluster, ClusterAccess
 from sim.backends.preparing import read_topology_file

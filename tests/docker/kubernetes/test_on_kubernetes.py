@@ -9,7 +9,6 @@ from pathlib import Path
 
 import pytest
 
-from scenarios import SCENARIOS
 from sim.backends.containers.engine import connect
 from sim.backends.containers.sweeping import stacks_present
 from sim.backends.kubernetes.lifecycle import open_cluster
@@ -18,6 +17,7 @@ from sim.backends.kubernetes.probing.own_pods import ROLE
 from sim.checks.judging import judge_run
 from sim.record import RECORD_FILE, read_record
 from sim.report.summary import rerun_command
+from sim.scenarios import SCENARIOS
 from sim.servers.redis.client import RedisServer
 from sim.verdict import Fidelity, Status
 from tests.docker.kept import SIM, removed_afterwards

@@ -7,8 +7,8 @@ from dataclasses import replace
 
 import pytest
 from cryptography import x509
+from sim.scenarios.kubernetes.certificates import SCENARIO
 
-from scenarios.kubernetes.certificates import SCENARIO
 from sim.backends.images.ensure import ensure_images
 from sim.backends.kubernetes.applying import Applier
 from sim.backends.kubernetes.inspection.parts import stand_ins

@@ -6,8 +6,8 @@ import random
 from collections.abc import Iterator
 
 import pytest
+from sim.scenarios.kubernetes.monitoring import SCENARIOS
 
-from scenarios.kubernetes.monitoring import SCENARIOS
 from sim.backends.images.ensure import ensure_images
 from sim.backends.kubernetes.operators.real.prometheus_operator import OPERATOR
 from sim.backends.kubernetes.running import RunningCluster

@@ -6,9 +6,8 @@ import subprocess
 import sys
 
 import pytest
+from sim.scenarios.observability import tracing
 
-from scenarios import SCENARIOS
-from scenarios.observability import tracing
 from sim.actions.failed_requests.evidence import read_failures, read_signals
 from sim.actions.failed_requests.monitoring import record_signals
 from sim.backends.containers.stack import LiveStack
@@ -18,6 +17,7 @@ from sim.clock import SystemClock
 from sim.history import History
 from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence
+from sim.scenarios import SCENARIOS
 from sim.topology.load import parse_topology
 from sim.verdict import Status
 from tests.docker.deadlines import DEADLINE_S

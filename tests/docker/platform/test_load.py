@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 import pytest
+from sim.scenarios.limits.table import SCENARIOS as LIMITS
+from sim.scenarios.throughput.knee import Ladder, knee
 
-from scenarios.limits.table import SCENARIOS as LIMITS
-from scenarios.throughput.knee import Ladder, knee
 from sim.backends.containers import labels
 from sim.backends.containers.stack import LiveStack
 from sim.checks.judging import judge

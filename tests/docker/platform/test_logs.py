@@ -7,9 +7,9 @@ import sys
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.observability.checks import logs as log_checks
+from sim.scenarios.observability.logs import SCENARIOS
 
-from scenarios.observability.checks import logs as log_checks
-from scenarios.observability.logs import SCENARIOS
 from sim.backends.containers.stack import LiveStack
 from sim.support.waiting import poll
 from sim.verdict import Status

@@ -6,8 +6,8 @@ The controls are images of their own, made of the service's image and one file: 
 from __future__ import annotations
 
 import pytest
+from sim.scenarios.failover import shop_drills
 
-from scenarios.failover import shop_drills
 from sim.backends.containers.stack import LiveStack
 from sim.checks.blast_radius import BlastLimits
 from sim.scenario import Scenario

@@ -7,16 +7,15 @@ from contextlib import contextmanager
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.contract import table as contract
+from sim.scenarios.edge import outages
+from sim.scenarios.edge import table as edge
+from sim.scenarios.observability import boards
+from sim.scenarios.platform import table as services
+from sim.scenarios.platform.bad_messages import bad_messages
+from sim.scenarios.platform.commit_kills import orders_killed_at_commit
+from sim.scenarios.secrets import table as secrets
 
-from scenarios import SCENARIOS
-from scenarios.contract import table as contract
-from scenarios.edge import outages
-from scenarios.edge import table as edge
-from scenarios.observability import boards
-from scenarios.platform import table as services
-from scenarios.platform.bad_messages import bad_messages
-from scenarios.platform.commit_kills import orders_killed_at_commit
-from scenarios.secrets import table as secrets
 from sim.backends.containers.stack import LiveStack
 from sim.checks.judging import judge
 from sim.clock import SystemClock
@@ -25,6 +24,7 @@ from sim.record import ScenarioResult
 from sim.run.needed_servers import NeededServers
 from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
+from sim.scenarios import SCENARIOS
 from sim.topology.load import parse_topology
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Status

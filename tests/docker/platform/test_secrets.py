@@ -11,10 +11,10 @@ from pathlib import Path
 from random import Random
 
 import pytest
+from sim.scenarios.secrets.checks.rotation import ALL_SERVERS
+from sim.scenarios.secrets.credentials import Rotation
+from sim.scenarios.secrets.sessions import as_operator, secret_sync
 
-from scenarios.secrets.checks.rotation import ALL_SERVERS
-from scenarios.secrets.credentials import Rotation
-from scenarios.secrets.sessions import as_operator, secret_sync
 from sim.backends.containers import labels
 from sim.backends.containers.saved import active_faults, state
 from sim.backends.containers.stack import LiveStack

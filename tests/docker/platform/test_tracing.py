@@ -8,10 +8,10 @@ import sys
 
 import pytest
 import requests
+from sim.scenarios.observability import tracing
+from sim.scenarios.observability.checks import tracing as tracing_checks
+from sim.scenarios.observability.table import SCENARIOS
 
-from scenarios.observability import tracing
-from scenarios.observability.checks import tracing as tracing_checks
-from scenarios.observability.table import SCENARIOS
 from sim.backends.containers.stack import LiveStack
 from sim.support.waiting import poll
 from sim.verdict import Status

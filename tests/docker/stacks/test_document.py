@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from sim.scenarios.as_written import attachments, mysql, redis
 
-from scenarios.as_written import attachments, mysql, redis
 from sim.backends.containers.stack import LiveStack
 from sim.backends.control import ContainerManifest, StockServer
 from sim.servers.endpoint import Exec

@@ -7,12 +7,11 @@ from dataclasses import replace
 from functools import partial
 
 import pytest
+from sim.scenarios.failover import cache_and_store_crash, durability, mysql_crash
+from sim.scenarios.failover.broker import broker_drills
+from sim.scenarios.failover.broker.broker_drills import OUTAGE_S, Drill, broker_drill
+from sim.scenarios.failover.checks.broker_drills import Promise
 
-from scenarios import SCENARIOS
-from scenarios.failover import cache_and_store_crash, durability, mysql_crash
-from scenarios.failover.broker import broker_drills
-from scenarios.failover.broker.broker_drills import OUTAGE_S, Drill, broker_drill
-from scenarios.failover.checks.broker_drills import Promise
 from sim.actions.faults.kill import Kill
 from sim.actions.load.consuming import ConsumerSpec
 from sim.backends.containers.stack import LiveStack
@@ -23,6 +22,7 @@ from sim.history import History, Observation, Outcome, only
 from sim.record import ScenarioResult
 from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
+from sim.scenarios import SCENARIOS
 from sim.support.waiting import poll
 from sim.topology.load import parse_topology
 from sim.verdict import Status

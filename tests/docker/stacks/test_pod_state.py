@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import pytest
+from sim.scenarios.observability.pod_state import SCENARIOS
 
-from scenarios.observability.pod_state import SCENARIOS
 from sim.backends.containers.engine import connect
 from sim.backends.containers.lifecycle import start_stack
 from sim.backends.containers.stack import LiveStack

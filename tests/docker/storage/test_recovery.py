@@ -11,9 +11,9 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 import pytest
+from sim.scenarios.failover import cache_and_store_crash, mysql_crash, shop_drills
+from sim.scenarios.failover.broker import broker_drills
 
-from scenarios.failover import cache_and_store_crash, mysql_crash, shop_drills
-from scenarios.failover.broker import broker_drills
 from sim.actions.faults.by_hand import context_on
 from sim.actions.load.probing import Question, probing
 from sim.actions.load.publishing import PublishSpec, pipelining

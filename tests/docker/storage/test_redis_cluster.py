@@ -8,11 +8,11 @@ from random import Random
 
 import pytest
 
-from scenarios import SCENARIOS
 from sim.backends.containers.engine import connect
 from sim.backends.containers.lifecycle import start_stack
 from sim.backends.containers.stack import LiveStack
 from sim.backends.preparing import StackOptions, prepare, read_topology_file
+from sim.scenarios import SCENARIOS
 from sim.servers.planning.connections import server_variables
 from sim.servers.redis_cluster.plan import KIND
 from sim.services.framework import settings

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 import docker
 import pytest
+from sim.scenarios.isolation.checks.access import RESP, Access
+from sim.scenarios.isolation.checks.cache import commands_without_keys_problem
 
-from scenarios.isolation.checks.access import RESP, Access
-from scenarios.isolation.checks.cache import commands_without_keys_problem
 from sim.backends.images.ensure import ensure_images
 from sim.backends.images.lock import LOCK_FILE, parse_lock
 from sim.servers.readiness import ready_probe

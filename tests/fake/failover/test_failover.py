@@ -8,11 +8,11 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.alerts import table as alerts
+from sim.scenarios.alerts.causes import CRASH_LOOP
+from sim.scenarios.failover import table as failover
+from sim.scenarios.observability import board_faults
 
-from scenarios.alerts import table as alerts
-from scenarios.alerts.causes import CRASH_LOOP
-from scenarios.failover import table as failover
-from scenarios.observability import board_faults
 from sim.backends.memory.platform import FakePlatform
 from sim.checks import leadership
 from sim.checks.operations import INTENT

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import pytest
+from sim.scenarios.failover.table import SCENARIOS
 
-from scenarios.failover.table import SCENARIOS
 from sim.backends.memory.platform import FakePlatform
 from sim.checks.leadership import OPS
 from sim.errors import RigError

@@ -5,10 +5,11 @@ from __future__ import annotations
 from contextlib import closing
 from dataclasses import replace
 
-from scenarios import SCENARIOS
-from scenarios.failover.restoring import with_restore
+from sim.scenarios.failover.restoring import with_restore
+
 from sim.backends.memory.platform import FakePlatform
 from sim.scenario import ScenarioContext
+from sim.scenarios import SCENARIOS
 from sim.servers.protocol import Servers
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import run

@@ -9,8 +9,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from sim.scenarios.isolation.table import DATA
 
-from scenarios.isolation.table import DATA
 from sim.backends.memory.platform import FakePlatform
 from sim.checks import operations as ops
 from sim.history import Outcome

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import pytest
+from sim.scenarios.isolation.databases import DATABASES
 
-from scenarios.isolation.databases import DATABASES
 from sim.backends.memory.platform import FakePlatform
 from sim.checks.operations import CANARY, LOGIN
 from sim.errors import RigError

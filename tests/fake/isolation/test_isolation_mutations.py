@@ -9,9 +9,9 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from sim.scenarios.isolation.checks.mutations import AFTER, BEFORE
+from sim.scenarios.isolation.mutations import CHECKS, MUTATIONS
 
-from scenarios.isolation.checks.mutations import AFTER, BEFORE
-from scenarios.isolation.mutations import CHECKS, MUTATIONS
 from sim.backends.memory.platform import FakePlatform
 from sim.checks.operations import MUTANT, SEEN
 from sim.errors import Refused

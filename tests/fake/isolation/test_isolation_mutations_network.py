@@ -6,9 +6,9 @@ import json
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.isolation.checks.mutations import AFTER, BEFORE
+from sim.scenarios.isolation.mutants_network import NETWORK_MUTATIONS
 
-from scenarios.isolation.checks.mutations import AFTER, BEFORE
-from scenarios.isolation.mutants_network import NETWORK_MUTATIONS
 from sim.backends.memory.platform import FakePlatform
 from sim.checks.operations import CANARY, EDGES, EQUIVALENT, MUTANT, PODS, SEEN
 from sim.history import Outcome

@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.isolation.edges import SCENARIOS as EDGES
+from sim.scenarios.isolation.policy_tests import SCENARIOS as POLICY_TESTS
+from sim.scenarios.isolation.table import NETWORK
 
-from scenarios.isolation.edges import SCENARIOS as EDGES
-from scenarios.isolation.policy_tests import SCENARIOS as POLICY_TESTS
-from scenarios.isolation.table import NETWORK
 from sim.backends.memory.platform import FakePlatform
 from sim.checks import operations as ops
 from sim.scenario import Scenario

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import pytest
+from sim.scenarios.table import SCENARIOS
 
-from scenarios.table import SCENARIOS
 from sim.servers.prometheus.fake import FakeMetricsServer
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun

@@ -8,10 +8,10 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from sim.scenarios.observability import boards
+from sim.scenarios.observability.boards import SCENARIOS
+from sim.scenarios.observability.checks.boards import CONTROL
 
-from scenarios.observability import boards
-from scenarios.observability.boards import SCENARIOS
-from scenarios.observability.checks.boards import CONTROL
 from sim.backends.memory.platform import FakePlatform
 from sim.history import Observation, Outcome
 from sim.verdict import Status

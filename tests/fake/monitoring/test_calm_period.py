@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from sim.scenarios.table import SCENARIOS
 
-from scenarios.table import SCENARIOS
 from sim.run.selection import lasting
 from sim.servers.prometheus.fake import FakeMetricsServer
 from sim.verdict import Status

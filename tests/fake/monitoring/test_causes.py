@@ -6,9 +6,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from sim.scenarios.platform.last_items import last_items
 
-from scenarios import SCENARIOS
-from scenarios.platform.last_items import last_items
 from sim.backends.interface import FoundStack
 from sim.backends.preparing import StackOptions, TopologyFile
 from sim.backends.table import BACKENDS
@@ -17,6 +16,7 @@ from sim.record import LeftOut
 from sim.run.placement import assign, places_for
 from sim.run.selection import select
 from sim.scenario import Scenario, ScenarioContext
+from sim.scenarios import SCENARIOS
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, plan, topology
 

@@ -8,8 +8,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from sim.scenarios.observability.logs import SCENARIOS
 
-from scenarios.observability.logs import SCENARIOS
 from sim.backends.memory.platform import FakePlatform
 from sim.servers.protocols.log_protocol import LogEntry
 from sim.verdict import Status

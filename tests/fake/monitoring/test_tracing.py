@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.observability.tracing import SCENARIOS
 
-from scenarios.observability.tracing import SCENARIOS
 from sim.backends.memory.platform import FakePlatform
 from sim.checks.operations import SPANS
 from sim.errors import Unreachable

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 
-from scenarios.isolation.edges import SCENARIOS as EDGES
-from scenarios.isolation.policy_tests import SCENARIOS as POLICY_TESTS
-from scenarios.isolation.under_policies import SCENARIOS as UNDER_POLICIES
+from sim.scenarios.isolation.edges import SCENARIOS as EDGES
+from sim.scenarios.isolation.policy_tests import SCENARIOS as POLICY_TESTS
+from sim.scenarios.isolation.under_policies import SCENARIOS as UNDER_POLICIES
+
 from sim.backends.memory.network import Flaws
 from sim.backends.memory.platform import FakePlatform
 from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy

@@ -8,7 +8,6 @@ from typing import Any, cast
 
 import pytest
 
-from scenarios import SCENARIOS
 from sim.backends.compose.backend import Compose
 from sim.backends.compose.project import ComposeProject, find_project
 from sim.backends.compose.stack import ComposeControl, ComposeStack
@@ -17,6 +16,7 @@ from sim.backends.preparing import StackOptions, TopologyFile
 from sim.errors import BadInput, RigError
 from sim.not_checked import NotChecked
 from sim.run.placement import assign, places_for
+from sim.scenarios import SCENARIOS
 from sim.servers.endpoint import Endpoint
 from sim.topology.plan.compose_labels import ENVIRONMENT_LABEL, IMAGE_LABEL, image_label
 from sim.topology.plan.model import PLACEHOLDER, Plan

@@ -6,9 +6,9 @@ import time
 
 import pytest
 
-from scenarios import SCENARIOS
 from sim.checks.judging import collector_paused, judge
 from sim.scenario import Evidence
+from sim.scenarios import SCENARIOS
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import topology
 from tests.unit.samples.histories.long_histories import LONG

@@ -8,8 +8,8 @@ from itertools import pairwise
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from sim.scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
 
-from scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
 from sim.checks.ledger import ledger, named
 from sim.checks.recovery import availability_percent, recovery
 from sim.history import Observation, Outcome

@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from sim.scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
 
-from scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
 from sim.checks.blast_radius import BlastLimits, judge_blast_radius
 from sim.checks.durability import DurabilityPromise, judge_durability
 from sim.checks.operations import INVENTORY

@@ -8,9 +8,8 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.kubernetes.checks.shopping import CALM, UPDATE
 
-from scenarios import SCENARIOS
-from scenarios.kubernetes.checks.shopping import CALM, UPDATE
 from sim.backends.memory.images import fake_images
 from sim.checks import operations as ops
 from sim.checks.attempts import over_attempts
@@ -21,6 +20,7 @@ from sim.checks.judging import judge
 from sim.history import Observation, Outcome
 from sim.record import ScenarioResult
 from sim.scenario import Evidence
+from sim.scenarios import SCENARIOS
 from sim.support.contention import Contention, Period
 from sim.verdict import Fidelity, Status, failed, passed
 from tests.unit.samples.contention import BUSY, recorded

@@ -6,11 +6,11 @@ import random
 from collections.abc import Iterable, Mapping
 
 import pytest
+from sim.scenarios.failover import cache_and_store_crash, mysql_crash, shop_drills
+from sim.scenarios.failover.broker import broker_drills
+from sim.scenarios.failover.durability import Load as Paced
+from sim.scenarios.failover.game_days import game_day
 
-from scenarios.failover import cache_and_store_crash, mysql_crash, shop_drills
-from scenarios.failover.broker import broker_drills
-from scenarios.failover.durability import Load as Paced
-from scenarios.failover.game_days import game_day
 from sim.checks.operations import ENTRY, OBJECT, ROW
 from sim.checks.recovery import operation_timeline, recovery
 from sim.history import Observation, Outcome

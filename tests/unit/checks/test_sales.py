@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from typing import Any
 
 import pytest
+from sim.scenarios.platform.checks.commit_kills import judge_commit_kills
 
-from scenarios.platform.checks.commit_kills import judge_commit_kills
 from sim.backends.memory.images import fake_images
 from sim.checks.operations import CHECKOUT, DELIVERIES, KILL, ORDERS, STOCK
 from sim.checks.sales import judge_last_items

@@ -9,13 +9,13 @@ from pathlib import Path
 import pytest
 import yaml
 
-from scenarios import scenarios_for
 from sim.backends.preparing import available_kinds, read_topology_file
 from sim.errors import BadInput
 from sim.manifests.render.compose import render_compose
 from sim.manifests.render.kustomize.own_programs import host_name_services
 from sim.manifests.render.kustomize.services import service_objects, service_secret
 from sim.run.selection import applicable
+from sim.scenarios import scenarios_for
 from sim.servers.planning.connections import service_variables
 from sim.topology.load import load_topology, parse_topology, topology_text
 from sim.topology.marked_yaml import plain_yaml, read_marked

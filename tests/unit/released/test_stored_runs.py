@@ -12,13 +12,13 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from scenarios import SCENARIOS
 from sim.checks.judging import grouped
 from sim.checks.operations import ATTEMPT, DOCUMENTED, INTENT, NAMES, STEP
 from sim.cli.runs.judge import judge
 from sim.history import Observation, Outcome
 from sim.record import HISTORY_FILE, TOPOLOGY_FILE
 from sim.scenario import Evidence
+from sim.scenarios import SCENARIOS
 from sim.topology.load import load_topology
 from sim.verdict import Status, Verdict
 

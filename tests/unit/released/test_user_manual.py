@@ -1,4 +1,4 @@
-"""All that the user manual shows exists. So does all that the last release's shows, or the changelog says what to do."""
+"""All that the user manual shows exists. So does all that the last release showed, or it has an upgrade step."""
 
 from __future__ import annotations
 

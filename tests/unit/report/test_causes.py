@@ -9,7 +9,6 @@ from dataclasses import replace
 import pytest
 from rich.console import Console
 
-from scenarios import SCENARIOS
 from sim.actions.failed_requests.evidence import FailedRequest, Line
 from sim.backends.memory.images import fake_images
 from sim.checks import operations as ops
@@ -24,6 +23,7 @@ from sim.report.run.run_junit import render_junit
 from sim.report.runbook import runbook
 from sim.report.terminal import print_record
 from sim.scenario import Evidence
+from sim.scenarios import SCENARIOS
 from sim.verdict import Fidelity, Status, Subject
 from tests.unit.samples.histories.drill_histories import seen, topology
 from tests.unit.samples.report_sample import sample_record

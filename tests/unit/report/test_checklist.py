@@ -12,7 +12,6 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from scenarios import SCENARIOS
 from sim.backends.preparing import available_kinds
 from sim.cli.runs.checklist import checklist
 from sim.errors import BadInput
@@ -21,6 +20,7 @@ from sim.record import RECORD_FILE, TOPOLOGY_FILE, ScenarioResult, read_record
 from sim.report.checklist.boxes import BOXES, Manifests, Phase, Runs
 from sim.report.checklist.evidence import Evidence, State, tick
 from sim.run.selection import applicable, select
+from sim.scenarios import SCENARIOS
 from sim.topology.load import load_topology, topology_text
 from sim.topology.names import chosen_environment
 from sim.verdict import Fidelity, Status

@@ -10,7 +10,6 @@ from typing import Any
 
 import pytest
 
-from scenarios import SCENARIOS
 from sim.backends.containers.backend import Containers
 from sim.backends.interface import NO_CLUSTER, NewStack, ShowStartup, StackRequest
 from sim.backends.memory.backend import Memory
@@ -28,6 +27,7 @@ from sim.run.placement import assign, places_for
 from sim.run.selection import select
 from sim.run.sizing import WHOLE, side_groups
 from sim.scenario import Evidence, Scenario
+from sim.scenarios import SCENARIOS
 from sim.support.shard_choice import ShardChoice
 from sim.topology.plan.model import Plan
 from sim.topology.requirements import binary_log

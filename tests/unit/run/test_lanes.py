@@ -9,7 +9,6 @@ from typing import Any
 
 import pytest
 
-from scenarios import SCENARIOS
 from sim.backends.preparing import StackOptions, fake_stack
 from sim.checks.operations import RESET, RIG_FAULT
 from sim.clock import SystemClock
@@ -18,6 +17,7 @@ from sim.run.lanes import Lanes, steps_of
 from sim.run.scenario_runner import ScenarioRunner
 from sim.run.session import Session
 from sim.scenario import Capability, HostLoad, Scenario, ScenarioContext
+from sim.scenarios import SCENARIOS
 from sim.verdict import passed
 from tests.unit.samples.topologies.plan_sample import packaged, plan
 

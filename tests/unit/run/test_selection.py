@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from scenarios import SCENARIOS
 from sim.errors import BadInput
 from sim.run.selection import lasting, needed_kinds
+from sim.scenarios import SCENARIOS
 
 _GAME_DAY, _OTHER = SCENARIOS["failover/game-day"], SCENARIOS["failover/broker-leader"]
 

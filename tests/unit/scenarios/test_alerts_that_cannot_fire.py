@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from sim.scenarios.alerts.coverage import TRIED_BY, coverage
+from sim.scenarios.conformance.alert_series import and_can_fire
 
-from scenarios import SCENARIOS
-from scenarios.alerts.coverage import TRIED_BY, coverage
-from scenarios.conformance.alert_series import and_can_fire
 from sim.backends.memory.images import fake_images
 from sim.checks.operations import ALERT_SERIES
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
+from sim.scenarios import SCENARIOS
 from sim.topology.load import parse_topology, topology_remarks, topology_text
 from sim.topology.model import Topology
 from sim.verdict import Status, Verdict

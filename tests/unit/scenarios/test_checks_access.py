@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
+from sim.scenarios.isolation.checks.access import Access
+from sim.scenarios.isolation.checks.databases import Edge, expected_access, judge_access, observed_access
 
-from scenarios.isolation.checks.access import Access
-from scenarios.isolation.checks.databases import Edge, expected_access, judge_access, observed_access
 from sim.checks.operations import CANARY, LOGIN
 from sim.history import Observation, Outcome
 from sim.verdict import Status

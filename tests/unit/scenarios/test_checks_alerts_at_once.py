@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from sim.scenarios.alerts.checks.at_once import judge_each, short_of_memory
+from sim.scenarios.alerts.checks.calm import judge_calm
 
-from scenarios.alerts.checks.at_once import judge_each, short_of_memory
-from scenarios.alerts.checks.calm import judge_calm
 from sim.checks.alerted import judge_alerted
 from sim.checks.operations import ACTIVE_ALERTS, ALERT, FAULT, MEMORY, TOLD
 from sim.history import Observation

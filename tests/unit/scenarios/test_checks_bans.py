@@ -6,8 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 import pytest
-
-from scenarios.edge.checks.bans import (
+from sim.scenarios.edge.checks.bans import (
     AFTER_RESTART,
     FAILING,
     LIFTED,
@@ -22,6 +21,7 @@ from scenarios.edge.checks.bans import (
     judge_banned_in_time,
     judge_flood,
 )
+
 from sim.checks.operations import BAN_TIME, BANNED, FAULT, FLOOD, INGRESS_REQUEST, INTENT
 from sim.history import Observation
 from sim.scenario import Evidence

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 import pytest
-
-from scenarios.edge.checks.certificates import (
+from sim.scenarios.edge.checks.certificates import (
     check_expiry,
     judge_authority_away,
     judge_issued,
     judge_renewed,
 )
-from scenarios.edge.checks.outages import AFTER, BEFORE, DURING
-from scenarios.edge.checks.routing import KNOWN, OUTSIDER
+from sim.scenarios.edge.checks.outages import AFTER, BEFORE, DURING
+from sim.scenarios.edge.checks.routing import KNOWN, OUTSIDER
+
 from sim.checks.findings import Findings
 from sim.checks.operations import FAULT, INGRESS_LOAD, TLS
 from sim.history import Observation, Outcome

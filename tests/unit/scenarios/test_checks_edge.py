@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from scenarios.edge.checks.outages import AFTER, BEFORE, DURING, judge_circuit_breaker, judge_killed
+from sim.scenarios.edge.checks.outages import AFTER, BEFORE, DURING, judge_circuit_breaker, judge_killed
+
 from sim.checks.operations import FAULT, INGRESS_REQUEST
 from sim.history import Observation
 from sim.servers.traefik.answers import BREAKER, GATEWAY, UNREACHED

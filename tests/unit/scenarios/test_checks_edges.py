@@ -7,10 +7,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.isolation.checks.edge_observations import SILENT, edges_seen, found_detail, pods_detail, pods_seen
+from sim.scenarios.isolation.checks.edge_selections import node_edges
+from sim.scenarios.isolation.checks.edges import Claim, judge_edges, policies_of
 
-from scenarios.isolation.checks.edge_observations import SILENT, edges_seen, found_detail, pods_detail, pods_seen
-from scenarios.isolation.checks.edge_selections import node_edges
-from scenarios.isolation.checks.edges import Claim, judge_edges, policies_of
 from sim.backends.probing.model import NO_GREETING, NO_REPLY, NODE, Answer, Edge, Reach
 from sim.checks.operations import CANARY, EDGES, PODS
 from sim.history import Observation, Outcome

@@ -7,9 +7,9 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from sim.scenarios.kubernetes.checks import gitops as checks
+from sim.scenarios.kubernetes.gitops import SCENARIOS
 
-from scenarios.kubernetes.checks import gitops as checks
-from scenarios.kubernetes.gitops import SCENARIOS
 from sim.backends.kubernetes.inspection.parts import stand_ins
 from sim.backends.preparing import read_topology_file
 from sim.checks import operations as ops

@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-
-from scenarios.observability.checks.logs import (
+from sim.scenarios.observability.checks.logs import (
     COMPLETE,
     MISSING,
     NumberedLines,
@@ -16,7 +15,8 @@ from scenarios.observability.checks.logs import (
     judge_size,
     judge_stack_trace,
 )
-from scenarios.observability.logs import SCENARIOS
+from sim.scenarios.observability.logs import SCENARIOS
+
 from sim.checks import operations as ops
 from sim.history import Observation, Outcome
 from sim.verdict import Status

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from scenarios.isolation.checks.mutations import AFTER, BEFORE, Mutations
+from sim.scenarios.isolation.checks.mutations import AFTER, BEFORE, Mutations
+
 from sim.checks.operations import INTENT, MUTANT, SEEN
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence

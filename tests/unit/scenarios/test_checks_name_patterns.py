@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import pytest
-
-from scenarios.isolation.checks.name_patterns import alternatives
+from sim.scenarios.isolation.checks.name_patterns import alternatives
 
 
 @pytest.mark.parametrize(

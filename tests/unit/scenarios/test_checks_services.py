@@ -6,13 +6,13 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 import pytest
+from sim.scenarios.contract.checks.claims import samples
+from sim.scenarios.platform.checks import bad_messages
+from sim.scenarios.platform.checks.gateway_errors import Refusals
+from sim.scenarios.platform.checks.replicas import judge_replicas
+from sim.scenarios.platform.checks.service_trouble import DURING, HEALED, Expected, judge_trouble
+from sim.scenarios.platform.checks.shopping_journey import Traced
 
-from scenarios.contract.checks.claims import samples
-from scenarios.platform.checks import bad_messages
-from scenarios.platform.checks.gateway_errors import Refusals
-from scenarios.platform.checks.replicas import judge_replicas
-from scenarios.platform.checks.service_trouble import DURING, HEALED, Expected, judge_trouble
-from scenarios.platform.checks.shopping_journey import Traced
 from sim.backends.memory.images import fake_images
 from sim.checks.journey import PROBLEM
 from sim.checks.operations import BURST, DARK, DRAINED, FLOOD, POD, PROBE, REPLIES, SHARE, TRACE, WELL

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 import pytest
+from sim.scenarios.kubernetes.table import SCENARIOS
 
-from scenarios.kubernetes.table import SCENARIOS
 from sim.history import Observation
 from sim.verdict import Status, Verdict
 from tests.unit.samples.histories.drill_histories import evidence

@@ -7,8 +7,8 @@ from types import SimpleNamespace
 from typing import cast
 
 import pytest
+from sim.scenarios.kubernetes.monitoring import SCENARIOS
 
-from scenarios.kubernetes.monitoring import SCENARIOS
 from sim.scenario import Scenario, ScenarioContext
 from sim.verdict import Status
 from tests.unit.samples.histories.drill_histories import evidence

@@ -5,7 +5,8 @@ from __future__ import annotations
 import json
 from typing import Any, cast
 
-from scenarios.platform.shoppers import LOGIN, Login, Shopper
+from sim.scenarios.platform.shoppers import LOGIN, Login, Shopper
+
 from sim.servers.protocols.http_protocol import HttpGateway, HttpReply
 
 

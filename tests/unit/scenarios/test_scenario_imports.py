@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import importlib
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
-import scenarios
+from sim import scenarios
 
 _DRIVERS_AND_RUNTIME = (
     "docker",
@@ -56,14 +55,6 @@ def test_unknown_name_in_the_scenarios_package_is_an_attribute_error() -> None:
     assert scenarios.scenarios_for
     with pytest.raises(AttributeError, match="SCENARIO'"):
         _ = scenarios.SCENARIO
-
-
-def test_old_import_name_gives_the_same_modules() -> None:
-    assert scenarios is importlib.import_module("sim.scenarios")
-    name = "scenarios.failover.checks.zones"
-    assert importlib.import_module(name) is importlib.import_module(f"sim.{name}")
-    with pytest.raises(ModuleNotFoundError):
-        importlib.import_module("scenarios.nothing")
 
 
 def test_project_with_a_scenarios_package_of_its_own_keeps_it_and_sims(tmp_path: Path) -> None:

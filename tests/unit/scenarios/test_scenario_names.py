@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from scenarios import table
+from sim.scenarios import table
 
 _GROUPS = [group for group in vars(table).values() if hasattr(group, "SCENARIOS")]
 

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 import yaml
+from sim.scenarios.alerts.coverage import TRIED_BY
 
-from scenarios import SCENARIOS
-from scenarios.alerts.coverage import TRIED_BY
 from sim.actions.faults.table import FAULTS
 from sim.run.selection import select
+from sim.scenarios import SCENARIOS
 from sim.servers.prometheus.plan import alert_rules
 from sim.topology.model import AlertRule
 from tests.unit.samples.topologies.plan_sample import packaged

@@ -8,9 +8,9 @@ from collections.abc import Sequence
 
 import pytest
 from cryptography import x509
+from sim.scenarios.edge.checks.outages import AFTER, BEFORE, DURING
+from sim.scenarios.edge.checks.revocation import check_revocation
 
-from scenarios.edge.checks.outages import AFTER, BEFORE, DURING
-from scenarios.edge.checks.revocation import check_revocation
 from sim.checks.findings import Findings
 from sim.checks.operations import CERTIFICATE_STATUS, TLS
 from sim.history import Observation

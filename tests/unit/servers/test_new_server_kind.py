@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 import yaml
+from sim.scenarios.failover.serving import serves
 
-from scenarios.failover.serving import serves
 from sim.backends.memory.platform import FakePlatform
 from sim.backends.preparing import StackOptions, fake_stack
 from sim.clock import SystemClock

@@ -8,9 +8,9 @@ from unittest.mock import create_autospec
 
 import pytest
 
-from scenarios import SCENARIOS
 from sim.cli.stack.shell import client_command
 from sim.errors import RigError
+from sim.scenarios import SCENARIOS
 from sim.servers.clients import LiveServers
 from sim.servers.data_parts import RecordedContents
 from sim.servers.endpoint import Endpoint

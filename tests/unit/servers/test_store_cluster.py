@@ -10,7 +10,6 @@ from unittest.mock import Mock
 
 import pytest
 
-from scenarios import SCENARIOS
 from sim.backends.images.lock import load_lock
 from sim.backends.preparing import StackOptions, available_kinds
 from sim.clock import SteppedClock
@@ -18,6 +17,7 @@ from sim.errors import Refused, RigError, Unreachable
 from sim.run import pipeline
 from sim.run.execution import Output
 from sim.run.selection import select
+from sim.scenarios import SCENARIOS
 from sim.servers.object_store_cluster import connect
 from sim.servers.object_store_cluster.failover import FailoverClient
 from sim.servers.object_store_cluster.plan import KIND

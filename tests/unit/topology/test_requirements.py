@@ -6,10 +6,10 @@ import re
 
 import pytest
 
-from scenarios import SCENARIOS, scenarios_for
 from sim.backends.preparing import available_kinds
 from sim.errors import BadInput
 from sim.run.selection import applicable, select
+from sim.scenarios import SCENARIOS, scenarios_for
 from sim.topology.model import Topology
 from sim.topology.plan.model import ServerKind
 from tests.changed_services import changed_topology

@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from scenarios import SCENARIOS
 from sim.cli.render import render
 from sim.errors import BadInput
 from sim.run.selection import applicable
+from sim.scenarios import SCENARIOS
 from sim.servers.kinds import KINDS
 from sim.servers.planning.connections import service_variables
 from sim.topology.load import parse_topology, topology_text

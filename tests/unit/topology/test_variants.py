@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from scenarios import scenarios_for
 from sim.checks.capacity.stations import deployments
 from sim.errors import BadInput
+from sim.scenarios import scenarios_for
 from sim.topology.names import chosen_environment
 from tests.unit.samples.topologies import topology_variants as variants
 from tests.unit.samples.topologies.plan_sample import plan

@@ -16,12 +16,10 @@ from sim.backends.containers.host_channels import Channel, open_socket
 from sim.backends.containers.output import log_lines
 from sim.backends.control import ServerState
 from sim.errors import RigError, Unreachable
-from sim.released_names import CONTROL, also_called
 
 _NANO = 1_000_000_000
 
 
-@also_called(CONTROL)
 class ContainerView(ABC):
     """Every ``server`` argument is a server name from the plan."""
 

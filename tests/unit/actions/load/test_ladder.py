@@ -6,8 +6,8 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from sim.scenarios.throughput.knee import RATES_PER_S, STANDARD, Ladder
 
-from scenarios.throughput.knee import RATES_PER_S, STANDARD, Ladder
 from sim.scenario import HostLoad
 
 

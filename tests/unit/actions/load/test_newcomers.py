@@ -5,8 +5,9 @@ from __future__ import annotations
 import random
 from collections.abc import Iterator
 
-from scenarios.failover.broker.broker_drills import newcomers
-from scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
+from sim.scenarios.failover.broker.broker_drills import newcomers
+from sim.scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
+
 from sim.actions.load.new_connections import PATIENCE_S, new_connections
 from sim.actions.load.pacing import Progress
 from sim.checks.operations import ARRIVAL

@@ -10,7 +10,6 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from scenarios import SCENARIOS
 from sim.backends.containers.inventory import resolve_stack_id
 from sim.backends.containers.saved import cluster_state
 from sim.backends.interface import FoundStack
@@ -25,6 +24,7 @@ from sim.cli.stack.up import up
 from sim.errors import BadInput
 from sim.run.placement import assign, places_for
 from sim.run.selection import select
+from sim.scenarios import SCENARIOS
 from sim.topology.plan.pod_labels import NAME
 
 _DOCUMENT = read_topology_file(None)

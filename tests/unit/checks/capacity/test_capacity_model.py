@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from typing import Any
 
 import pytest
+from sim.scenarios.throughput.checks.capacity_model import judge_capacity_model
 
-from scenarios.throughput.checks.capacity_model import judge_capacity_model
 from sim.checks.operations import CLOCK
 from sim.history import Observation
 from sim.scenario import Evidence

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
+from sim.scenarios.throughput.requests import requests_of
 
-from scenarios.throughput.requests import requests_of
 from sim.backends.memory.platform import FakePlatform
 from sim.backends.preparing import StackOptions, TopologyFile, fake_stack
 from sim.checks.comparison.judgement import compare

@@ -10,14 +10,14 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 from rich.console import Console
+from sim.scenarios.failover.durations import DURATIONS_S
 
-from scenarios import SCENARIOS
-from scenarios.failover.durations import DURATIONS_S
 from sim.cli.runs.drill import drill
 from sim.cli.runs.drill_view import DrillState, LiveView, PlainView
 from sim.history import Observation, Outcome
 from sim.record import Record, ScenarioResult, ServerRow
 from sim.report.runbook import Section, as_html, as_markdown, runbook
+from sim.scenarios import SCENARIOS
 from sim.verdict import Fidelity, Status
 from tests.unit.samples.histories.drill_histories import HEALED_S, KILLED_S, LEADER, OTHER, failover, seen, topology
 from tests.unit.samples.program import Program

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from scenarios.kubernetes.checks.certificates import NO_SOLVER_POLICY
+from sim.scenarios.kubernetes.checks.certificates import NO_SOLVER_POLICY
+
 from sim.checks import operations as ops
 from sim.history import Observation
 from tests.unit.samples.histories.kubernetes_claims_histories import FAILED, OK, UNSURE, Case, Change, change, seen

@@ -6,7 +6,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from scenarios.kubernetes.checks import access, admission, external_secrets, manifests
+from sim.scenarios.kubernetes.checks import access, admission, external_secrets, manifests
+
 from sim.checks import operations as ops
 from sim.history import Observation, Outcome
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import partial
 
-from scenarios.kubernetes.checks.monitoring import BAD_EXPRESSION, CLOSED_PORT, MISSING, MISSPELT
+from sim.scenarios.kubernetes.checks.monitoring import BAD_EXPRESSION, CLOSED_PORT, MISSING, MISSPELT
+
 from sim.checks import operations as ops
 from tests.unit.samples.histories.kubernetes_claims_histories import FAILED, OK, Case, change, seen
 

@@ -6,8 +6,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from scenarios.kubernetes.checks import autoscaler, availability, backups, policies, shopping
-from scenarios.kubernetes.checks.node_count import TINY_NODES
+from sim.scenarios.kubernetes.checks import autoscaler, availability, backups, policies, shopping
+from sim.scenarios.kubernetes.checks.node_count import TINY_NODES
+
 from sim.checks import operations as ops
 from sim.history import Observation, Outcome
 from tests.unit.samples.histories.kubernetes_claims_histories import FAILED, OK, UNSURE, Case, change, seen

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from scenarios.failover.checks.restoring import CLUSTER, QUEUES, SERVERS
+from sim.scenarios.failover.checks.restoring import CLUSTER, QUEUES, SERVERS
+
 from sim.checks.blast_radius import KINDS
 from sim.checks.operations import CALL, CONTROL_INVENTORY, CONTROL_WRITE, INVENTORY, REST, UNFINISHED, WRITE
 from sim.history import Observation, Outcome

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from scenarios import scenarios_for
 from sim.actions.faults.table import budgets
 from sim.backends.memory.images import fake_images
 from sim.checks.capacity import scaling
@@ -15,6 +14,7 @@ from sim.manifests.render.documented import documented_images
 from sim.record import ContradictionRow
 from sim.report.charts.platform_diagram import platform_diagram
 from sim.scenario import Evidence
+from sim.scenarios import scenarios_for
 from sim.servers.planning.pods import build_plan
 from sim.topology.model import Topology
 from sim.topology.plan.zones import zones

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
 
-from scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
 from sim.history import Observation
 from sim.verdict import Status
 from tests.unit.samples.histories.drill_histories import KILLED_S, evidence, failover

@@ -7,8 +7,8 @@ from itertools import count
 from typing import Any
 
 import pytest
+from sim.scenarios.failover.checks.restoring import CLUSTER, QUEUES, SERVERS, check_restored
 
-from scenarios.failover.checks.restoring import CLUSTER, QUEUES, SERVERS, check_restored
 from sim.checks.blast_radius import BlastLimits, dependent_services, judge_blast_radius
 from sim.checks.operations import CALL, REST
 from sim.history import Observation, Outcome

@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from sim.scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
 
-from scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
 from sim.checks.findings import Findings
 from sim.checks.ledger import ledger, rpo_s
 from sim.checks.outages import outages

@@ -7,8 +7,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from sim.scenarios.throughput.checks.broker_loss import judge_broker_loss
 
-from scenarios.throughput.checks.broker_loss import judge_broker_loss
 from sim.checks.statistics.histogram import Latencies
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence

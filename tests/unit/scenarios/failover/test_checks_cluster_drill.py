@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import pytest
+from sim.scenarios.recovery.checks.cluster_drill import AFTER, BEFORE, ClusterPromise, Writes, judge_cluster
 
-from scenarios.recovery.checks.cluster_drill import AFTER, BEFORE, ClusterPromise, Writes, judge_cluster
 from sim.checks import operations as ops
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from sim.scenarios.failover.checks.dead_letters import sent_at_least_once
 
-from scenarios.failover.checks.dead_letters import sent_at_least_once
 from sim.checks.findings import Findings
 from sim.checks.operations import DEAD_LETTERING, INTENT, PUBLISH
 from sim.history import Observation, Outcome

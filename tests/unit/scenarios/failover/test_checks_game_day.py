@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.failover.checks.game_day import judge_game_day
 
-from scenarios.failover.checks.game_day import judge_game_day
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
 from sim.topology.resolved_image import ResolvedImage

@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from sim.scenarios.failover.checks.game_day_rounds import judge_any_game, judge_round
+from sim.scenarios.failover.game_days.game_day_clusters import CLUSTER_KINDS
 
-from scenarios import SCENARIOS
-from scenarios.failover.checks.game_day_rounds import judge_any_game, judge_round
-from scenarios.failover.game_days.game_day_clusters import CLUSTER_KINDS
 from sim.history import Observation, Outcome
 from sim.run.selection import lasting, needed_kinds
+from sim.scenarios import SCENARIOS
 from sim.verdict import Status
 from tests.unit.samples.histories.drill_histories import evidence, seen
 

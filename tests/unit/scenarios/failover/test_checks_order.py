@@ -7,9 +7,9 @@ from dataclasses import replace
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from sim.scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
+from sim.scenarios.failover.checks.message_order import UNORDERED, Shuffle, is_known, shuffles
 
-from scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
-from scenarios.failover.checks.message_order import UNORDERED, Shuffle, is_known, shuffles
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.topology.model import Topology

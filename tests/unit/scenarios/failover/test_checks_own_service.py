@@ -6,8 +6,8 @@ from collections.abc import Callable
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.failover.checks.own_service import CONTROL, LEADER, READ, SETTLE_S, WRITE, judge_own_service
 
-from scenarios.failover.checks.own_service import CONTROL, LEADER, READ, SETTLE_S, WRITE, judge_own_service
 from sim.checks.operations import FAULT
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence

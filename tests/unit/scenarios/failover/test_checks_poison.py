@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import pytest
+from sim.scenarios.failover.checks.poison import CRASHED, NACKED, PROCESSED, judge_poison
 
-from scenarios.failover.checks.poison import CRASHED, NACKED, PROCESSED, judge_poison
 from sim.checks.operations import DEAD, DELIVERY, DRAIN, PUBLISH, VERSION
 from sim.verdict import Status
 from tests.unit.samples.histories.drill_histories import evidence, seen

@@ -7,11 +7,10 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-
-from scenarios.failover.checks.broker_drills import check_nothing_left
-from scenarios.failover.checks.metadata_store import judge_minority_declare, of_mnesia
-from scenarios.failover.checks.monitoring import judge_missed_alerts
-from scenarios.failover.checks.partitions import (
+from sim.scenarios.failover.checks.broker_drills import check_nothing_left
+from sim.scenarios.failover.checks.metadata_store import judge_minority_declare, of_mnesia
+from sim.scenarios.failover.checks.monitoring import judge_missed_alerts
+from sim.scenarios.failover.checks.partitions import (
     Check,
     auto_healed,
     cluster_is_complete,
@@ -24,7 +23,8 @@ from scenarios.failover.checks.partitions import (
     restarted_one_by_one,
     with_checks,
 )
-from scenarios.failover.checks.zones import budgets_kept, check_blast_radius
+from sim.scenarios.failover.checks.zones import budgets_kept, check_blast_radius
+
 from sim.checks.findings import Findings
 from sim.checks.operations import ALERT, WATCH
 from sim.history import Observation, Outcome

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import threading
 
-from scenarios.failover.broker.draining import drain_to_the_end
+from sim.scenarios.failover.broker.draining import drain_to_the_end
+
 from sim.checks.operations import CONSUME, PUBLISH, READY
 from sim.history import Outcome, only
 from tests.unit.samples.contexts import platform_context

@@ -9,8 +9,7 @@ from concurrent.futures import ProcessPoolExecutor
 
 import psutil
 import pytest
-
-from scenarios.failover.game_days.game_day_footprint import release_freed_memory, return_large_blocks_at_once
+from sim.scenarios.failover.game_days.game_day_footprint import release_freed_memory, return_large_blocks_at_once
 
 _THREADS = 8
 _BLOCK_BYTES = 4 * 2**20

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.throughput.checks.gateway import judge_gateway
 
-from scenarios.throughput.checks.gateway import judge_gateway
 from sim.checks.operations import INTERVAL, SEGMENT
 from sim.checks.statistics.histogram import Latencies
 from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP

@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 import pytest
+from sim.scenarios.throughput.checks.knee import judge_knee
+from sim.scenarios.throughput.checks.saturation import causes, slow_by_itself
 
-from scenarios.throughput.checks.knee import judge_knee
-from scenarios.throughput.checks.saturation import causes, slow_by_itself
 from sim.history import Observation
 from sim.scenario import Evidence
 from sim.topology.load import load_topology

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
+from sim.scenarios.throughput.checks.broker import judge_throughput
 
-from scenarios.throughput.checks.broker import judge_throughput
 from sim.history import Observation, Outcome
 from sim.verdict import Status
 from tests.unit.samples.histories.drill_histories import evidence, steady, without

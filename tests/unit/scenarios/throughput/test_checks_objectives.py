@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from scenarios.throughput.checks.objectives import check_load
+from sim.scenarios.throughput.checks.objectives import check_load
+
 from sim.checks.findings import Findings
 from sim.checks.operations import INTERVAL
 from sim.checks.statistics.load_history import MEASURED, loads

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import pytest
+from sim.scenarios.throughput.broker import BROKER
+from sim.scenarios.throughput.mysql import MYSQL
+from sim.scenarios.throughput.object_store import OBJECT_STORE
+from sim.scenarios.throughput.redis import REDIS
 
-from scenarios.throughput.broker import BROKER
-from scenarios.throughput.mysql import MYSQL
-from scenarios.throughput.object_store import OBJECT_STORE
-from scenarios.throughput.redis import REDIS
 from sim.checks.statistics.thresholds import compare_share
 from sim.checks.statistics.warm_up import STABLE_SAMPLES
 from sim.scenario import Scenario

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from sim.scenarios.isolation.checks.cache import commands_without_keys_problem
 
-from scenarios.isolation.checks.cache import commands_without_keys_problem
 from sim.checks.facts import Inconclusive
 from sim.servers.redis.command_table import keyless
 

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from scenarios import SCENARIOS
 from sim.clock import SteppedClock
 from sim.history import Outcome
+from sim.scenarios import SCENARIOS
 from sim.servers.planning.connections import stack_variables
 from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.servers.redis_cluster.ledger_store import WriteMode

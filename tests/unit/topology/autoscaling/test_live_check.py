@@ -8,8 +8,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from sim.scenarios.throughput.checks.autoscaling_live import LOAD, controller_for, judge_autoscaling, seen_by
 
-from scenarios.throughput.checks.autoscaling_live import LOAD, controller_for, judge_autoscaling, seen_by
 from sim.checks.operations import CONDITIONS, INTERVAL, POD, SEGMENT, SYNC
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
