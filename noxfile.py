@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 import shutil
 import sysconfig
 import tempfile
@@ -129,10 +128,7 @@ def verify(session: nox.Session) -> None:
         return
     essential = [] if "--full" in arguments else ["--essential"]
     run = ["run", *essential, *(argument for argument in arguments if argument != "--full")]
-    is_in_memory = "--runtime=fake" in "=".join(arguments)
-    if not is_in_memory and _why_no_stack(session):  # the run gets the images that it needs, and no others
-        in_memory = shlex.join([str(Path(session.bin, "sim").absolute()), "run", *essential, "--runtime", "fake"])
-        session.warn(f"This needs no engine. It runs on models, so it proves nothing about real servers:\n{in_memory}")
+    if _why_no_stack(session):  # the run gets the images that it needs, and no others
         session.error("nothing was verified, because no stack can run here")
     session.run("sim", *run)
 
@@ -445,8 +441,4 @@ def docs(session: nox.Session) -> None:
     _install(session)
     session.run("sim", "render", "compose", "compose")
     session.run("sim", "render", "contract", "compose")
-    session.run("sim", "render", "commands", "docs/reference")
-    session.run("sim", "render", "fields", "docs/reference")
-    session.run("sim", "render", "scenarios", "docs/reference/scenarios")
-    session.run("sim", "render", "audit-rules", "docs/reference")
-    session.run("python", "-m", "tests.thresholds")
+    session.run("python", "-m", "tests.manual")

@@ -12,6 +12,9 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from sim.support.redaction import GATE
+from tests.memory.backend import register
+
+register()
 
 # On a busy machine a correct example takes longer than Hypothesis' default of 200 ms. The examples are seeded, so
 # that no run fails by chance.

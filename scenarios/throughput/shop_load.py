@@ -10,10 +10,9 @@ from dataclasses import replace
 from sim.actions.faults.fault import Fault
 from sim.actions.load.arrivals import customers_needed
 from sim.actions.load.enrolment import enrol
-from sim.actions.load.in_memory_shop import InMemoryShop
 from sim.actions.load.journeys import MIX, supported
 from sim.actions.load.people import People
-from sim.actions.load.shop_engine import LoadSpec, ShopEngine, locust_shop, spare_cores
+from sim.actions.load.shop_engine import HasShopEngine, LoadSpec, ShopEngine, locust_shop, spare_cores
 from sim.actions.seeding.fill import fill
 from sim.actions.seeding.gateway_adapter import GatewayAdapter
 from sim.actions.seeding.generate import generate
@@ -40,8 +39,8 @@ def shoppers(
     people = people or people_for(context, customers_needed(mix, peak_per_s))
     gateway = context.servers.gateway()
     seed = f"{context.rng.getrandbits(64):016x}"
-    if context.servers.modelled:
-        yield InMemoryShop(gateway, people, mix, context.clock, random.Random(seed))  # noqa: S311 - reproducible
+    if isinstance(context.servers, HasShopEngine):
+        yield context.servers.shop_engine(people, mix, context.clock, random.Random(seed))  # noqa: S311 - reproducible
         return
     crowd = LoadSpec(mix, people, seed, peak_per_s, workers=spare_cores())
     with locust_shop(gateway.url(), crowd, context.clock) as engine:

@@ -8,8 +8,6 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from sim.backends.memory.images import fake_images
-from sim.clock import Clock
 from sim.errors import BadInput, RigError
 from sim.servers.kinds import KINDS
 from sim.servers.mysql.plan import server_flags
@@ -33,11 +31,10 @@ if TYPE_CHECKING:
     import docker
 
     from sim.backends.containers.lifecycle import StackSpec
-    from sim.backends.memory.platform import FakePlatform
 
 Say = Callable[[str], None]
 _ANY_SUBNET = "192.0.2.0/24"
-"""Until a stack starts, and for those in memory: the range for documentation (RFC 5737); no packet is sent there."""
+"""Until a stack starts: the range for documentation (RFC 5737); no packet is sent there."""
 
 
 def _unresolved_images(real: Mapping[str, str]) -> Mapping[str, ResolvedImage]:
@@ -164,32 +161,20 @@ def complete_plan(document: TopologyFile, environment: EnvironmentName) -> Plan:
     return planner(document, StackOptions(environment=environment, kinds=frozenset(KINDS)), {})(_ANY_SUBNET)
 
 
-def fake_stack(
-    topology: Topology, options: StackOptions, clock: Clock, seed: int, planned: Plan | None = None
-) -> FakePlatform:
-    """The requested servers, modelled in memory. ``planned`` is what :func:`check_names` returned for ``fake``."""
-    from sim.backends.memory.platform import FakePlatform  # noqa: PLC0415 - only for runs in memory
-
-    planned = planned or check_names(TopologyFile("", topology), options, fake=True)
-    platform = FakePlatform(topology, planned, clock, seed)
-    if not options.enforce_policies:
-        platform.control.policies = None
-    return platform
-
-
 def real_images(topology: Topology, options: StackOptions) -> Mapping[str, str]:
     """Deployment → reference. The user's images take precedence over the topology's."""
     return {**given_images(topology), **options.images}
 
 
-def check_names(document: TopologyFile, options: StackOptions, *, fake: bool = False) -> Plan:
+def check_names(
+    document: TopologyFile, options: StackOptions, images: Mapping[str, ResolvedImage] | None = None
+) -> Plan:
     """Check all names before connecting to an engine. Raises BadInput for one that the topology does not have.
 
-    Returns the plan, from which everything else is read until the stack starts: without images, or with those of a
-    ``fake`` stack.
+    Returns the plan, from which everything else is read until the stack starts. Its images may be placeholders.
     """
     by_deployment(options.images, document.topology)
-    plan = planner(document, options, fake_images(document.topology) if fake else {})(_ANY_SUBNET)
+    plan = planner(document, options, images or {})(_ANY_SUBNET)
     for name in sorted(options.images.keys() - {server.app for server in plan.servers}):
         raise BadInput(f"An image for {name} would change nothing: this stack does not run it.", next_step="omit it")
     return plan

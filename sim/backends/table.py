@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
 from sim.backends.compose.backend import Compose
 from sim.backends.containers.backend import Containers
 from sim.backends.interface import Backend
 from sim.backends.kubernetes.backend import Kubernetes
-from sim.backends.memory.backend import Memory
 
-BACKENDS: Mapping[str, Backend] = {
+BACKENDS: dict[str, Backend] = {
     "docker": Containers(),
-    "fake": Memory(),
     "kubernetes": Kubernetes(),
     "compose": Compose(),
 }

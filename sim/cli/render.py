@@ -15,6 +15,7 @@ from sim.backends.preparing import (
     read_topology_file,
 )
 from sim.cli import options
+from sim.cli.docs import manual_folder
 from sim.cli.documented_manifests import ANY_REPOSITORY, ANY_SUBNET, kustomize_files
 from sim.cli.terminal.spinner import say
 from sim.errors import BadInput
@@ -23,7 +24,6 @@ from sim.manifests.render.documented import documented_images
 from sim.manifests.render.edited_files import keep_if_edited
 from sim.manifests.render.policies import policy_files
 from sim.manifests.render.prometheus import render_prometheus
-from sim.report.scenario_table import render_scenarios
 from sim.support.settings import project
 from sim.support.whole_files import write_whole
 from sim.topology.model import EnvironmentName, Topology
@@ -169,43 +169,12 @@ def contract(*, directory: Path, topology_path: Path | None) -> None:
     _write_rendered(directory / "CONTRACT.md", render_contract(read_topology_file(topology_path).topology))
 
 
-@render.command(hidden=True)
-@click.argument("directory", metavar="DIR", type=click.Path(path_type=Path, file_okay=False))
-def scenarios(*, directory: Path) -> None:
-    """Write README.md, the table of all scenarios."""
-    from sim.scenarios import SCENARIOS  # noqa: PLC0415 - only this command needs them
-
-    _write(directory / "README.md", render_scenarios(SCENARIOS), 0o644)
-
-
-@render.command(hidden=True)
-@click.argument("directory", metavar="DIR", type=click.Path(path_type=Path, file_okay=False))
-def commands(*, directory: Path) -> None:
-    """Write commands.md, the help of every command."""
-    from sim.cli.app import cli  # noqa: PLC0415 - only this command loads all the others
-    from sim.cli.reference import command_reference  # noqa: PLC0415
-
-    _write(directory / "commands.md", command_reference(cli), 0o644)
-
-
-@render.command("audit-rules", hidden=True)
-@click.argument("directory", metavar="DIR", type=click.Path(path_type=Path, file_okay=False))
-def audit_rules(*, directory: Path) -> None:
-    """Write audit-rules.md, which explains each rule of 'sim audit' and 'sim verify'."""
-    from sim.report.explanation import render_rule_reference  # noqa: PLC0415
-    from sim.verify.checks.rules import rule_groups  # noqa: PLC0415 - only this command needs them
-
-    _write(directory / "audit-rules.md", render_rule_reference(rule_groups()), 0o644)
-
-
-@render.command(hidden=True)
+@render.command()
 @click.argument("directory", metavar="DIR", type=click.Path(path_type=Path, file_okay=False))
 def fields(*, directory: Path) -> None:
-    """Write the reference pages and JSON Schemas of topology files, sim.toml and sim-accepted.yaml."""
-    from sim.report.file_reference.files import reference_files  # noqa: PLC0415 - only this command needs them
-
-    for name, content in reference_files().items():
-        _write(directory / name, content, 0o644)
+    """Write the JSON Schemas of topology files, sim.toml and sim-accepted.yaml, for your editor."""
+    for schema in sorted(manual_folder().glob("docs/reference/*.schema.json")):
+        _write(directory / schema.name, schema.read_text(encoding="utf-8"), 0o644)
 
 
 def _keep_secrets(path: Path, plan: Plan) -> None:

@@ -244,7 +244,7 @@ def fidelity_word(record: Record, fidelity: Fidelity) -> str:
 
 
 def in_memory(record: Record) -> bool:
-    """Whether the run used the in-memory runtime, which tests the rig but proves nothing about the platform."""
+    """Whether the run used the models of sim's tests, which 0.7.0 offered too. It proves nothing about the platform."""
     return record.runtime == _IN_MEMORY_RUNTIME
 
 
@@ -259,7 +259,7 @@ def rerun_command(record: Record, result: ScenarioResult) -> str:
         parts.append(f"--env {environment}")
     parts.append(f"--seed {(record.shard_run_of(result.name) or record).seed}")
     if starts_a_stack and not on_users_cluster(record):
-        parts.append("--runtime fake" if in_memory(record) else "--keep on-failure")
+        parts.append("--keep on-failure")
     return " ".join(parts)
 
 

@@ -8,8 +8,6 @@ from dataclasses import dataclass, field, replace
 
 from sim.scenarios.conformance.table import SCENARIOS
 
-from sim.backends.memory.images import fake_images
-from sim.backends.memory.platform import FakePlatform
 from sim.checks.judging import judge
 from sim.history import History, Observation
 from sim.record import ScenarioResult
@@ -20,6 +18,8 @@ from sim.topology.load import load_topology
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan
 from sim.topology.resolved_image import ResolvedImage
+from tests.memory.images import fake_images
+from tests.memory.platform import FakePlatform
 
 BY_NAME: Mapping[str, Scenario] = {scenario.name: scenario for scenario in SCENARIOS}
 NAMES = tuple(BY_NAME)

@@ -6,8 +6,6 @@ import functools
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
-from sim.backends.memory.images import fake_images
-from sim.backends.memory.platform import FakePlatform
 from sim.checks.judging import judge
 from sim.clock import SteppedClock
 from sim.history import History, Observation
@@ -18,6 +16,8 @@ from sim.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan, ServerKind
+from tests.memory.images import fake_images
+from tests.memory.platform import FakePlatform
 
 Sabotage = Callable[[FakePlatform], None]
 

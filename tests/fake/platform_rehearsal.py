@@ -6,8 +6,6 @@ import functools
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 
-from sim.backends.memory.images import fake_images
-from sim.backends.memory.platform import FakePlatform
 from sim.checks.judging import judge
 from sim.clock import Clock, SteppedClock
 from sim.history import History, Observation
@@ -20,6 +18,8 @@ from sim.topology.load import load_topology
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import Plan
 from sim.topology.resolved_image import ResolvedImage
+from tests.memory.images import fake_images
+from tests.memory.platform import FakePlatform
 
 Sabotage = Callable[[FakePlatform], None]
 

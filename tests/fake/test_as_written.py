@@ -10,7 +10,6 @@ from sim.scenarios.as_written import table
 from sim.scenarios.as_written.checks.damage import Demonstration, Form
 from sim.scenarios.corrections import DEPENDENTS
 
-from sim.backends.memory.images import fake_images
 from sim.checks import operations as ops
 from sim.checks.closing import verdict_of
 from sim.checks.corrections import must_change
@@ -22,6 +21,7 @@ from sim.topology.load import parse_topology
 from sim.topology.model import Topology
 from sim.verdict import Status, Subject
 from tests.fake.platform_rehearsal import FakePlatformRun, topology
+from tests.memory.images import fake_images
 
 _CHECKS = {scenario.name: scenario.judge for scenario in table.SCENARIOS if isinstance(scenario.judge, Demonstration)}
 _MODELLED = [

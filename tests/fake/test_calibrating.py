@@ -11,14 +11,14 @@ from sim.scenarios.throughput.knee import Ladder
 
 from sim.backends.containers import engine, inventory, stack
 from sim.backends.containers.saved.calibrations import latest_calibration
-from sim.backends.memory.platform import FakePlatform
 from sim.checks.capacity.calibration import read_calibration
 from sim.cli.performance import calibrating
 from sim.clock import SteppedClock
 from sim.record import Host
-from sim.servers.service.fake.workload import GATEWAY_CPU_S
 from sim.topology.load import topology_text
 from tests.fake.platform_rehearsal import plan, topology
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.service.fake.workload import GATEWAY_CPU_S
 
 
 def test_calibrate_measures_the_cost_of_requests_and_saves_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -8,8 +8,6 @@ from sim.scenarios.platform.bad_messages import bad_messages
 from sim.scenarios.throughput.capacity_model import capacity_model
 from sim.scenarios.throughput.knee import Ladder
 
-from sim.backends.memory.images import fake_images
-from sim.backends.memory.platform import FakePlatform
 from sim.checks import operations as ops
 from sim.checks.judging import judge
 from sim.clock import SteppedClock
@@ -23,6 +21,8 @@ from sim.servers.planning.pods import build_plan
 from sim.topology.model import Topology
 from sim.verdict import Status
 from tests.changed_services import changed_topology
+from tests.memory.images import fake_images
+from tests.memory.platform import FakePlatform
 
 _PATTERNS = ("contract", "platform/[a-p]*", "isolation/tokens-*", "conformance/prometheus-targets-up")
 _LONG = ("platform/bad-messages", "platform/gateway-errors", "platform/orders-killed-at-commit", "platform/last-items")

@@ -10,12 +10,12 @@ from typing import Any
 
 import pytest
 
-from sim.backends.memory.platform import FakePlatform
 from sim.history import Outcome
 from sim.record import ScenarioResult
 from sim.verdict import Fidelity, Status
 from tests.fake.conformance_rehearsal import BY_NAME, NAMES, FakePlatformRun, with_image
 from tests.fake.sabotages.conformance_sabotages import SABOTAGES
+from tests.memory.platform import FakePlatform
 
 _every_scenario = pytest.mark.parametrize("name", NAMES)
 

@@ -9,14 +9,14 @@ from dataclasses import replace
 import pytest
 from sim.scenarios.edge.table import SCENARIOS
 
-from sim.backends.memory.platform import FakePlatform
 from sim.history import Outcome
-from sim.servers.fail2ban.fake import Fail2BanBugs
 from sim.servers.traefik.answers import NOBODY
-from sim.servers.traefik.fake import IngressBugs
-from sim.servers.traefik.fake_acme import AcmeBugs
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, Sabotage
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.fail2ban.fake import Fail2BanBugs
+from tests.memory.servers.traefik.fake import IngressBugs
+from tests.memory.servers.traefik.fake_acme import AcmeBugs
 
 _BY_NAME = {scenario.name: scenario for scenario in SCENARIOS}
 _every_scenario = pytest.mark.parametrize("name", tuple(_BY_NAME))

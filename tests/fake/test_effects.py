@@ -18,7 +18,6 @@ from sim.backends.interface import FoundStack
 from sim.backends.kubernetes.shared.backend import NamedContext
 from sim.backends.kubernetes.shared.capabilities import LACKS
 from sim.backends.kubernetes.shared.limits import Limits
-from sim.backends.memory.platform import FakePlatform
 from sim.backends.preparing import StackOptions, read_topology_file
 from sim.checks.operations import MUTANT
 from sim.run.placement import assign, places_for
@@ -29,6 +28,7 @@ from sim.servers.rabbitmq.permission_probes import Patterns
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import run
 from tests.fake.isolation.isolation_data_helpers import state_of
+from tests.memory.platform import FakePlatform
 
 _PINNED = Path(__file__).with_name("effects.txt")
 _UNDECLARED = Scenario("mine/undeclared", "", "", ("rabbitmq", "redis"), MUTATIONS.run, MUTATIONS.judge)

@@ -16,8 +16,7 @@ from sim.scenarios.failover.game_days.game_day_round import Targets
 from sim.scenarios.recovery.cluster_drill import wait_until_complete
 
 from sim.actions.faults.by_hand import context_on
-from sim.backends.memory.platform import FakePlatform
-from sim.backends.preparing import StackOptions, fake_stack
+from sim.backends.preparing import StackOptions
 from sim.checks import operations as ops
 from sim.cli.runs.run_view import RunView
 from sim.clock import SteppedClock
@@ -29,6 +28,8 @@ from tests.fake.drill_rehearsal import judged, topology
 from tests.fake.platform_rehearsal import has_orders
 from tests.fake.sabotages.mysql_cluster_sabotages import asynchronous_secondaries
 from tests.fake.sabotages.recovery_sabotages import half_a_transaction_in_dumps
+from tests.memory.backend import fake_stack
+from tests.memory.platform import FakePlatform
 
 (_GAME,) = game_day.SCENARIOS
 _INSTANT = 0.001

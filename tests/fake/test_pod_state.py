@@ -10,10 +10,10 @@ from dataclasses import replace
 import pytest
 from sim.scenarios.observability.pod_state import SCENARIOS
 
-from sim.backends.memory.platform import FakePlatform
 from sim.checks import operations as ops
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, Sabotage
+from tests.memory.platform import FakePlatform
 
 _SERVER = "kube-state-metrics"
 _BY_NAME = {scenario.name.removeprefix("observability/state-"): scenario for scenario in SCENARIOS}

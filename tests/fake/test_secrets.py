@@ -12,15 +12,15 @@ from typing import Any
 import pytest
 from sim.scenarios.secrets.table import SCENARIOS
 
-from sim.backends.memory.platform import FakePlatform
 from sim.backends.undo import apply_all
 from sim.checks import operations as ops
 from sim.errors import RigError
 from sim.history import Observation, Outcome
 from sim.servers.restoring import rotator_of
-from sim.servers.vault.fake import FakeVault
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.vault.fake import FakeVault
 
 _BY_NAME = {scenario.name: scenario for scenario in SCENARIOS}
 _every_scenario = pytest.mark.parametrize("name", tuple(_BY_NAME))

@@ -13,8 +13,6 @@ from sim.scenarios.throughput.broker_loss import broker_loss
 from sim.scenarios.throughput.capacity_model import capacity_model
 from sim.scenarios.throughput.knee import Ladder, knee
 
-from sim.backends.memory.images import fake_images
-from sim.backends.memory.platform import FakePlatform
 from sim.checks.judging import judge
 from sim.checks.operations import ORDER_COUNT
 from sim.run.scenario_runner import ScenarioRunner
@@ -22,6 +20,8 @@ from sim.scenario import Evidence, Scenario
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, has_orders, topology
 from tests.fake.sabotages.throughput_sabotages import SABOTAGES
+from tests.memory.images import fake_images
+from tests.memory.platform import FakePlatform
 
 _TESTED_ELSEWHERE = ("throughput/broker",)
 # Fewer steps than in a real run, because a model is not under load.

@@ -7,11 +7,11 @@ import itertools
 import pytest
 from sim.scenarios.throughput.table import SCENARIOS
 
-from sim.backends.memory.platform import FakePlatform
 from sim.checks.operations import CONTROL_PUBLISH, PUBLISH, SEGMENT
-from sim.servers.rabbitmq.fake.streams import FakePipeline
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Sabotage, judged, run
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.rabbitmq.fake.streams import FakePipeline
 
 _SCENARIO = SCENARIOS[0]
 

@@ -7,22 +7,16 @@ from pathlib import Path
 import pytest
 
 from sim.backends.preparing import StackOptions, planner, read_topology_file
-from sim.cli.app import cli
-from sim.cli.reference import command_reference
 from sim.manifests.render.compose import project_subnet, render_compose
 from sim.manifests.render.contract_page import render_contract
 from sim.manifests.render.documented import documented_images
-from sim.report.explanation import render_rule_reference
-from sim.report.file_reference.files import reference_files
-from sim.report.scenario_table import render_scenarios
-from sim.scenarios import SCENARIOS
 from sim.services.contract.environment import EVERY_SERVICE
 from sim.services.contract.events import EVENTS
 from sim.services.contract.queues import service_queues
 from sim.services.contract.signals import SERVICE_SIGNALS
-from sim.verify.checks.rules import rule_groups
-from tests.thresholds.filling import REFERENCE, filled
-from tests.thresholds.phrases import PHRASES
+from tests.manual.pages import generated_pages
+from tests.manual.thresholds.filling import REFERENCE, filled
+from tests.manual.thresholds.phrases import PHRASES
 
 ROOT = Path(__file__).parents[2]
 
@@ -53,21 +47,9 @@ def test_contract_page_lists_every_service_event_queue_variable_and_signal() -> 
     assert not [name for name in named if f"`{name}`" not in page]
 
 
-def test_committed_field_references_and_schemas_are_up_to_date() -> None:
-    for name, content in reference_files().items():
-        assert (ROOT / "docs/reference" / name).read_text() == content, name
-
-
-def test_committed_scenario_table_is_up_to_date() -> None:
-    assert (ROOT / "docs/reference/scenarios/README.md").read_text() == render_scenarios(SCENARIOS)
-
-
-def test_committed_audit_rules_are_up_to_date() -> None:
-    assert (ROOT / "docs/reference/audit-rules.md").read_text() == render_rule_reference(rule_groups())
-
-
-def test_committed_command_reference_is_up_to_date() -> None:
-    assert (ROOT / "docs/reference/commands.md").read_text() == command_reference(cli)
+def test_committed_pages_of_the_reference_are_up_to_date() -> None:
+    for name, content in generated_pages().items():
+        assert (REFERENCE / name).read_text() == content, name
 
 
 @pytest.mark.parametrize("name", PHRASES)

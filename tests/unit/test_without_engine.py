@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
 import sys
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -77,16 +76,8 @@ def test_stages_after_a_failure_are_not_reported_as_passed() -> None:
     assert [session.lines[-1].count(word) for word in ("passed", "FAILED", "not run")] == [2, 1, 4]
 
 
-def test_main_job_names_a_command_that_needs_no_path() -> None:
+def test_main_job_verifies_nothing_without_an_engine() -> None:
     session: Any = _Session("doctor")
     with pytest.raises(CommandFailed):
         noxfile.verify(session)
-    command = session.lines[-1].splitlines()[-1]
-    assert command.endswith("--runtime fake")
-    subprocess.run(["/bin/sh", "-c", f"{command} --help"], env={"PATH": ""}, check=True, capture_output=True)
-
-
-def test_main_job_in_memory_asks_for_no_engine() -> None:
-    session: Any = _Session("doctor", ["--runtime", "fake"])
-    noxfile.verify(session)
-    assert session.lines[-1] == "sim run --essential --runtime fake"
+    assert not any(line.startswith("sim run") for line in session.lines)

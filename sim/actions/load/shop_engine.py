@@ -12,7 +12,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass
 from importlib.util import find_spec
-from typing import IO, Any, Protocol
+from random import Random
+from typing import IO, Any, Protocol, runtime_checkable
 
 from sim.actions.load import child_process
 from sim.actions.load.open_loop import Segment
@@ -60,6 +61,13 @@ class ShopEngine(Protocol):
     def play(self, segment: Segment, actions: Sequence[TimedAction] = ()) -> LoadReport:
         """Raises RigError when the generator failed; there are no results then."""
         ...
+
+
+@runtime_checkable
+class HasShopEngine(Protocol):
+    """Servers that Locust cannot reach, as they are modelled in this process, bring an engine of their own."""
+
+    def shop_engine(self, people: People, mix: Mapping[str, float], clock: Clock, rng: Random) -> ShopEngine: ...
 
 
 class LocustShop:

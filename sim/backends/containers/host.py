@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 def available_memory_bytes(client: docker.DockerClient) -> tuple[int, int]:
     """(available memory in bytes, CPUs). Before the images are built, the total memory: the API reports no more."""
-    from sim.backends.containers.host_helper import ask_host  # noqa: PLC0415 - the fake needs no docker library
+    from sim.backends.containers.host_helper import ask_host  # noqa: PLC0415 - the docker library is slow to load
 
     info = _info(client)
     return ask_host(client, machine.available_memory_bytes) or int(info["MemTotal"]), int(info["NCPU"])
@@ -44,12 +44,12 @@ def describe(client: docker.DockerClient) -> Host:
 
 
 def describe_without_engine() -> Host:
-    """For scenario runs on the fake runtime: this machine, and no engine."""
-    return Host(os.cpu_count() or 1, 0, platform.release(), "none (fake)", platform.python_version())
+    """This machine, for a run that uses no engine."""
+    return Host(os.cpu_count() or 1, 0, platform.release(), "none", platform.python_version())
 
 
 def _info(client: docker.DockerClient) -> dict[str, Any]:
-    from docker.errors import DockerException  # noqa: PLC0415 - the fake needs no docker library
+    from docker.errors import DockerException  # noqa: PLC0415 - the docker library is slow to load
 
     try:
         return dict(client.info())

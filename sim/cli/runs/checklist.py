@@ -24,6 +24,7 @@ from sim.report.checklist.evidence import Evidence, State, tick
 from sim.report.checklist.text import checklist_text
 from sim.report.checklist_page import render_checklist_html
 from sim.report.printable import printable
+from sim.report.summary import in_memory
 from sim.run.expectation import tests_promise
 from sim.run.selection import applicable, select
 from sim.scenario import Scenario
@@ -168,5 +169,5 @@ def _runs(reports: Path, topology: Topology) -> Iterator[Repeat]:
         except BadInput as error:
             say(f"skipped: {error.what}")
             continue
-        if known and run.record.runtime != "fake":
+        if known and not in_memory(run.record):
             yield run

@@ -12,10 +12,11 @@ import click
 from rich.console import Console
 
 from sim.backends.preparing import StackOptions, read_topology_file
-from sim.backends.table import BACKENDS, runtimes
+from sim.backends.table import BACKENDS
 from sim.checks.judging import exit_code
 from sim.cli import options
 from sim.cli.runs.run_view import DRILLS, run_output
+from sim.cli.runs.runtime import runtime_option
 from sim.cli.terminal.spinner import say
 from sim.errors import BadInput
 from sim.history import last_attempt, read_history
@@ -62,9 +63,7 @@ _HEADINGS = {
 )
 @click.option("--yes", is_flag=True, help="Do not ask before injecting faults into a running stack.")
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="The random seed, to repeat a drill.")
-@click.option(
-    "--runtime", type=click.Choice(runtimes()), default="docker", show_default=True, help="The same as for sim run."
-)
+@runtime_option
 @click.option(
     "--report",
     "reports",
@@ -96,10 +95,10 @@ def drill(
     """
     from sim.backends.containers.inventory import meant_manifests  # noqa: PLC0415 - slow to load
 
-    if stack and (runtime == "fake" or options.names_topology()):
-        what = "--runtime fake" if runtime == "fake" else "--topology"
+    if stack and (runtime != "docker" or options.names_topology()):
+        what = "--topology" if runtime == "docker" else f"--runtime {runtime}"
         raise BadInput(f"{what} would change nothing on a stack that is up.", next_step=f"omit {what} or --on")
-    if runtime != "fake" and (own := meant_manifests(stack)):
+    if runtime == "docker" and (own := meant_manifests(stack)):
         from sim.cli.manifests.drill import is_drill, list_drills, run_drill  # noqa: PLC0415
 
         if name is None:
@@ -166,7 +165,6 @@ def _list(reports: Path, drills: Mapping[str, Scenario]) -> None:
             click.echo(f"  {name:<{width}} {duration:>6}  {claim}")
     click.echo("\nDurations: as last measured here, else on two cores; without the stack's start.")
     click.echo("sim drill NAME starts a stack of its own; --on STACK uses one that is up.")
-    click.echo("--runtime fake shows how it looks, without servers.")
 
 
 def _last_durations_s(reports: Path) -> dict[str, float]:

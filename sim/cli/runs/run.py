@@ -13,13 +13,13 @@ from sim import acceptance
 from sim.backends.kubernetes.shared.backend import NamedContext
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.backends.preparing import StackOptions, read_topology_file
-from sim.backends.table import runtimes
 from sim.checks.judging import exit_code
 from sim.cli import context_options, options
 from sim.cli.grouped_help import GroupedHelp
 from sim.cli.runs.known_scenarios import given_folders, known_scenarios, scenarios_option
 from sim.cli.runs.quiet_view import quiet_output
 from sim.cli.runs.run_view import run_output
+from sim.cli.runs.runtime import runtime_option
 from sim.cli.terminal.spinner import is_animated, say
 from sim.errors import BadInput
 from sim.record import LeftOut
@@ -56,10 +56,6 @@ _REPEATED = (
     "accepted",
 )
 _NOT_ON_A_CONTEXT = (*_WHICH_STACK, "keep", "jobs", "runtime")
-_IN_MEMORY = {
-    "keep": "a run in memory leaves nothing up",
-    "images": "a run in memory runs no image",
-}
 _WORKER = "sim.cli.worker"
 """The module that the processes of ``--jobs`` run."""
 
@@ -127,13 +123,7 @@ _WORKER = "sim.cli.worker"
     "--serial", is_flag=True, help="Run one scenario at a time on each stack, even those that could run concurrently."
 )
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="The random seed, to repeat a run.")
-@click.option(
-    "--runtime",
-    type=click.Choice(runtimes()),
-    default="docker",
-    show_default=True,
-    help="Real servers in containers, or models in memory, which prove nothing about servers.",
-)
+@runtime_option
 @click.option(
     "--strict",
     is_flag=True,
@@ -194,13 +184,11 @@ def run(
 ) -> None:
     """Run the scenarios that match (all by default), evaluate the results and write a report."""
     context_options.refuse_misuse(context_name, _NOT_ON_A_CONTEXT)
-    _reject_conflicting_options(
-        reuse=reuse, stack=stack, fake=runtime == "fake", compose=project is not None, jobs=jobs or 1
-    )
+    _reject_conflicting_options(reuse=reuse, stack=stack, runtime=runtime, compose=project is not None, jobs=jobs or 1)
     if on == "kubernetes" and (runtime != "docker" or project is not None):
         other = f"--runtime {runtime}" if project is None else "--compose"
         raise BadInput("--on kubernetes names the platform to run on.", next_step=f"omit {other} or --on")
-    _reject_unused_options(context, reuse=reuse, fake=runtime == "fake", compose=project is not None)
+    _reject_unused_options(context, reuse=reuse, compose=project is not None)
 
     def choose(topology: Topology) -> Sequence[Scenario]:
         known = known_scenarios(topology)
@@ -282,29 +270,26 @@ def _untested_alerts(topology: Topology, chosen: Sequence[Scenario]) -> tuple[Le
     return alerts.left_out()
 
 
-def _reject_conflicting_options(*, reuse: bool, stack: str | None, fake: bool, compose: bool, jobs: int) -> None:
+def _reject_conflicting_options(*, reuse: bool, stack: str | None, runtime: str, compose: bool, jobs: int) -> None:
     """Rejects contradicting options: each of these says where to run."""
     if stack and not reuse:
         raise BadInput("--stack names a stack that is up.", next_step="add --reuse")
-    if reuse and fake:
-        raise BadInput("A run in memory always uses a new stack.", next_step="omit --reuse or --runtime fake")
     if reuse and jobs > 1:
         raise BadInput("--jobs starts stacks of its own, and --reuse has one.", next_step="omit --jobs or --reuse")
-    if compose and (reuse or fake or jobs > 1):
-        other = "--reuse" if reuse else "--runtime fake" if fake else "--jobs"
+    if compose and (reuse or runtime != "docker" or jobs > 1):
+        other = "--reuse" if reuse else "--jobs" if jobs > 1 else f"--runtime {runtime}"
         raise BadInput("--compose names the one platform to run on.", next_step=f"omit {other}")
 
 
-def _reject_unused_options(context: click.Context, *, reuse: bool, fake: bool, compose: bool) -> None:
+def _reject_unused_options(context: click.Context, *, reuse: bool, compose: bool) -> None:
     """Rejects options that would have no effect, instead of ignoring them."""
     fixed = ("environment", "limits", "images", "policies", "no_policies", "only") if reuse or compose else ()
     document = ("topology_path",) if reuse else ()  # a Compose project does not contain its topology
-    unused = ("keep", "images") if fake else ("keep",) if reuse or compose else ()
+    unused = ("keep",) if reuse or compose else ()
     for name in (*fixed, *document, *unused):
         if context.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE:
             option = _OPTION_NAMES.get(name, f"--{name}")
             why = "the project that is up decides it" if compose else "the stack that is up decides it"
-            why = _IN_MEMORY[name] if fake else why
             raise BadInput(f"{option} would change nothing here: {why}.", next_step=f"omit {option}")
 
 

@@ -13,7 +13,6 @@ from sim.scenarios.alerts.causes import CRASH_LOOP
 from sim.scenarios.failover import table as failover
 from sim.scenarios.observability import board_faults
 
-from sim.backends.memory.platform import FakePlatform
 from sim.checks import leadership
 from sim.checks.operations import INTENT
 from sim.cli.runs.drill_view import DrillState
@@ -21,12 +20,13 @@ from sim.history import Outcome
 from sim.run.selection import lasting
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.messaging_protocol import RaftLog
-from sim.servers.rabbitmq.fake.cluster import FakeBrokerCluster
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, judged, run
 from tests.fake.platform_rehearsal import has_orders
 from tests.fake.sabotages.failover_fault_sabotages import FAULT_SABOTAGES, PREPARATIONS
 from tests.fake.sabotages.failover_sabotages import FAILOVER_SABOTAGES
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.rabbitmq.fake.cluster import FakeBrokerCluster
 
 SCENARIOS = (*failover.SCENARIOS, *alerts.SCENARIOS, *board_faults.SCENARIOS)
 _GAME_DAY_MINUTES = 0.35

@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 from sim.scenarios.failover.table import SCENARIOS
 
-from sim.backends.memory.platform import FakePlatform
 from sim.checks.leadership import OPS
 from sim.errors import RigError
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
+from tests.memory.platform import FakePlatform
 
 _SCENARIO = SCENARIOS[0]
 

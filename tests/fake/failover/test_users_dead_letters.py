@@ -7,12 +7,12 @@ from dataclasses import replace
 
 from sim.scenarios.failover.restoring import with_restore
 
-from sim.backends.memory.platform import FakePlatform
 from sim.scenario import ScenarioContext
 from sim.scenarios import SCENARIOS
 from sim.servers.protocol import Servers
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import run
+from tests.memory.platform import FakePlatform
 
 _DRILL = SCENARIOS["failover/broker-leader"]
 _USERS, _DRILLS = "orders-service.dead-letter", "auth-service.dead-letter"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict
 from typing import Any
 
-from sim.backends.memory.platform import FakePlatform
+from tests.memory.platform import FakePlatform
 
 
 def state_of(platform: FakePlatform) -> dict[str, Any]:

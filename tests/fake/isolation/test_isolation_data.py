@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 from sim.scenarios.isolation.table import DATA
 
-from sim.backends.memory.platform import FakePlatform
 from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.scenario import Scenario
@@ -19,6 +18,7 @@ from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
 from tests.fake.isolation.isolation_data_helpers import state_of
 from tests.fake.sabotages.isolation_sabotages import SABOTAGES
+from tests.memory.platform import FakePlatform
 
 BY_NAME: Mapping[str, Scenario] = {scenario.name: scenario for scenario in DATA}
 NAMES = tuple(BY_NAME)

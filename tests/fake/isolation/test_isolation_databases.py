@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 from sim.scenarios.isolation.databases import DATABASES
 
-from sim.backends.memory.platform import FakePlatform
 from sim.checks.operations import CANARY, LOGIN
 from sim.errors import RigError
-from sim.servers.mysql.fake import FakeAccount
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Sabotage, judged, run
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.mysql.fake import FakeAccount
 
 _SCENARIO = DATABASES
 _AUTH, _ORDERS = "auth-service-mysql", "orders-service-mysql"

@@ -12,14 +12,14 @@ import pytest
 from sim.scenarios.isolation.checks.mutations import AFTER, BEFORE
 from sim.scenarios.isolation.mutations import CHECKS, MUTATIONS
 
-from sim.backends.memory.platform import FakePlatform
 from sim.checks.operations import MUTANT, SEEN
 from sim.errors import Refused
 from sim.history import Observation, Outcome
-from sim.servers.redis.fake_access import FakeCacheAccess
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, judged, run
 from tests.fake.isolation.isolation_data_helpers import state_of
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.redis.fake_access import FakeCacheAccess
 
 
 @pytest.fixture(scope="module")

@@ -9,12 +9,12 @@ import pytest
 from sim.scenarios.isolation.checks.mutations import AFTER, BEFORE
 from sim.scenarios.isolation.mutants_network import NETWORK_MUTATIONS
 
-from sim.backends.memory.platform import FakePlatform
 from sim.checks.operations import CANARY, EDGES, EQUIVALENT, MUTANT, PODS, SEEN
 from sim.history import Outcome
 from sim.topology.policy.objects import Cluster
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, judged, run
+from tests.memory.platform import FakePlatform
 
 
 @pytest.fixture(scope="module")

@@ -10,12 +10,12 @@ from sim.scenarios.isolation.edges import SCENARIOS as EDGES
 from sim.scenarios.isolation.policy_tests import SCENARIOS as POLICY_TESTS
 from sim.scenarios.isolation.table import NETWORK
 
-from sim.backends.memory.platform import FakePlatform
 from sim.checks import operations as ops
 from sim.scenario import Scenario
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
 from tests.fake.sabotages.network_sabotages import SABOTAGES, no_policies
+from tests.memory.platform import FakePlatform
 
 BY_NAME: Mapping[str, Scenario] = {scenario.name: scenario for scenario in NETWORK}
 NAMES = tuple(BY_NAME)

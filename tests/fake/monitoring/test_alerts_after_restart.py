@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from sim.scenarios.table import SCENARIOS
 
-from sim.servers.prometheus.fake import FakeMetricsServer
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun
+from tests.memory.servers.prometheus.fake import FakeMetricsServer
 
 _PENDING = {"alertname": "DatabaseConnectionFailure", "alertstate": "pending"}
 _DATABASE_ALERT, _CALM = "failover/database-alert", "alerts/calm"

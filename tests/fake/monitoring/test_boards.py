@@ -12,10 +12,10 @@ from sim.scenarios.observability import boards
 from sim.scenarios.observability.boards import SCENARIOS
 from sim.scenarios.observability.checks.boards import CONTROL
 
-from sim.backends.memory.platform import FakePlatform
 from sim.history import Observation, Outcome
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, judged, run
+from tests.memory.platform import FakePlatform
 
 (SCENARIO,) = SCENARIOS
 _PANEL = "MySQL databases: Queries"

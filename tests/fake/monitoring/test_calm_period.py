@@ -8,9 +8,9 @@ import pytest
 from sim.scenarios.table import SCENARIOS
 
 from sim.run.selection import lasting
-from sim.servers.prometheus.fake import FakeMetricsServer
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun
+from tests.memory.servers.prometheus.fake import FakeMetricsServer
 
 
 def _an_hour() -> FakePlatformRun:

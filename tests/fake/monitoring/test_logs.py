@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 from sim.scenarios.observability.logs import SCENARIOS
 
-from sim.backends.memory.platform import FakePlatform
 from sim.servers.protocols.log_protocol import LogEntry
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, Sabotage
+from tests.memory.platform import FakePlatform
 
 _BY_NAME = {scenario.name: scenario for scenario in SCENARIOS}
 _every_scenario = pytest.mark.parametrize("name", tuple(_BY_NAME))

@@ -9,14 +9,14 @@ from dataclasses import replace
 import pytest
 from sim.scenarios.observability.tracing import SCENARIOS
 
-from sim.backends.memory.platform import FakePlatform
 from sim.checks.operations import SPANS
 from sim.errors import Unreachable
 from sim.history import Outcome
-from sim.servers.jaeger.fake import FakeJaeger
 from sim.servers.protocols.trace_protocol import Trace
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, Sabotage
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.jaeger.fake import FakeJaeger
 
 _BY_NAME = {scenario.name: scenario for scenario in SCENARIOS}
 _every_scenario = pytest.mark.parametrize("name", tuple(_BY_NAME))

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 
-from sim.backends.memory.platform import FakePlatform
-from sim.servers.mysql.fake import FakeAccount
-from sim.servers.rabbitmq.fake.queues import FakeUser
 from tests.fake.conformance_rehearsal import Sabotage, topology
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.mysql.fake import FakeAccount
+from tests.memory.servers.rabbitmq.fake.queues import FakeUser
 
 _AUTH, _ORDERS = "auth-service-mysql", "orders-service-mysql"
 _NODE, _OTHER_NODE = "rabbitmq-cluster-server-0", "rabbitmq-cluster-server-1"

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.backends.memory.platform import FakePlatform
-from sim.servers.rabbitmq.fake.queues import FakeQueue
 from sim.topology.plan.zones import zones
 from tests.fake.drill_rehearsal import Sabotage, topology
 from tests.fake.sabotages.failover_sabotages import (
@@ -14,6 +12,8 @@ from tests.fake.sabotages.failover_sabotages import (
     drops_every,
     loses_message_with_node,
 )
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.rabbitmq.fake.queues import FakeQueue
 
 
 def loses_message_with_leader(platform: FakePlatform) -> None:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from sim.backends.memory.platform import FakePlatform
-from sim.servers.rabbitmq.fake.queues import FakeMessage, FakeQueue
 from tests.fake.drill_rehearsal import Sabotage
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.rabbitmq.fake.queues import FakeMessage, FakeQueue
 
 
 def loses_message_with_node(platform: FakePlatform) -> None:

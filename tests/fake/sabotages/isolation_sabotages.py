@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.backends.memory.platform import FakePlatform
-from sim.servers.mysql.fake import FakeAccount
-from sim.servers.rabbitmq.fake.queues import FakeUser
 from tests.fake.drill_rehearsal import Sabotage
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.mysql.fake import FakeAccount
+from tests.memory.servers.rabbitmq.fake.queues import FakeUser
 
 _AUTH, _ORDERS = "auth-service-mysql", "orders-service-mysql"
 _NATIVE = "mysql_native_password"

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.backends.memory.platform import FakePlatform
-from sim.servers.mysql_cluster.fake import FakeSqlCluster
 from tests.fake.drill_rehearsal import Sabotage
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.mysql_cluster.fake import FakeSqlCluster
 
 
 def _cluster(platform: FakePlatform) -> FakeSqlCluster:

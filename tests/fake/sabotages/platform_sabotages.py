@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 
-from sim.backends.memory.platform import FakePlatform
 from tests.fake.platform_rehearsal import Sabotage
+from tests.memory.platform import FakePlatform
 
 
 def _inject_bugs(**values: object) -> Sabotage:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from sim.backends.memory.platform import FakePlatform
-from sim.servers.object_store.fake import FakeBucket
 from tests.fake.drill_rehearsal import Sabotage
 from tests.fake.sabotages.mysql_cluster_sabotages import MYSQL_CLUSTER_SABOTAGES
 from tests.fake.sabotages.redis_cluster_sabotages import REDIS_CLUSTER_SABOTAGES
 from tests.fake.sabotages.store_cluster_sabotages import STORE_CLUSTER_SABOTAGES
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.object_store.fake import FakeBucket
 
 
 def without_binary_log(platform: FakePlatform) -> None:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.backends.memory.platform import FakePlatform
-from sim.servers.redis_cluster.fake import Flaws
 from tests.fake.drill_rehearsal import Sabotage
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.redis_cluster.fake import Flaws
 
 
 def _flaws(platform: FakePlatform) -> Flaws:

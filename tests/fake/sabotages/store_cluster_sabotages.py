@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.backends.memory.platform import FakePlatform
 from sim.servers.object_store_cluster.plan import KIND
 from tests.fake.drill_rehearsal import Sabotage
+from tests.memory.platform import FakePlatform
 
 
 def _set_on_every_node(platform: FakePlatform, **settings: object) -> None:

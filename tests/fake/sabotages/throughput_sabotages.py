@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from sim.backends.memory.platform import FakePlatform
 from tests.fake.sabotages.failover_sabotages import drops_every
+from tests.memory.platform import FakePlatform
 
 Sabotage = Callable[[FakePlatform], None]
 

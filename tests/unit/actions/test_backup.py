@@ -20,15 +20,15 @@ from sim.actions.backup.parallel import at_once
 from sim.actions.backup.places import FolderPlace
 from sim.actions.backup.restoring import RestoreFailedError, restore, verify
 from sim.actions.backup.schedule import Find, Schedule, scheduled_backups
-from sim.backends.memory.images import fake_images
-from sim.backends.memory.platform import FakePlatform
 from sim.cli.data.backup import backup as backup_command
 from sim.clock import SteppedClock
 from sim.errors import EXIT_INTERRUPTED, BadInput, RigError, SimError
 from sim.servers.ending_restores import end_restores
-from sim.servers.mysql.fake import EPOCH_S
 from sim.servers.planning.pods import build_plan
 from sim.servers.protocols.dump_protocol import DumpClient
+from tests.memory.images import fake_images
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.mysql.fake import EPOCH_S
 from tests.unit.samples.topologies.plan_sample import packaged
 
 _NAMES = ("orders-service-mysql", "deliveries-service-mysql")

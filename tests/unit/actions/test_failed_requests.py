@@ -15,8 +15,6 @@ from sim.actions.failed_requests import collecting
 from sim.actions.failed_requests.access_log import failed_answers, sample_failures
 from sim.actions.failed_requests.evidence import FailedRequest, FailedRequests, Line, as_observation, read_failures
 from sim.actions.failed_requests.monitoring import Watched, signals
-from sim.backends.memory.images import fake_images
-from sim.backends.memory.platform import FakePlatform
 from sim.backends.preparing import TopologyFile
 from sim.checks.blast_radius import KINDS
 from sim.checks.operations import FAILED_REQUESTS
@@ -28,12 +26,14 @@ from sim.report.run.failed_requests import readable
 from sim.run.execution import Run
 from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.jaeger.fake import FakeJaeger
 from sim.servers.planning.pods import build_plan
 from sim.topology.boards.grafana import board_documents
 from sim.topology.boards.time_series import TimeSeries
 from sim.topology.load import topology_text
 from sim.verdict import Status, passed
+from tests.memory.images import fake_images
+from tests.memory.platform import FakePlatform
+from tests.memory.servers.jaeger.fake import FakeJaeger
 from tests.unit.report.html_helpers import HOSTILE, Page
 from tests.unit.samples.report_sample import sample_record, sample_topology
 from tests.unit.samples.topologies.plan_sample import packaged

@@ -9,8 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.memory.platform import FakePlatform
-from sim.backends.preparing import StackOptions, TopologyFile, fake_stack
+from sim.backends.preparing import StackOptions, TopologyFile
 from sim.backends.reset_report import Reset, Restored
 from sim.checks.judging import judge
 from sim.checks.operations import RESET, RIG_FAULT
@@ -23,6 +22,8 @@ from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.topology.load import topology_text
 from sim.verdict import Status, Verdict, passed
+from tests.memory.backend import fake_stack
+from tests.memory.platform import FakePlatform
 from tests.unit.samples.topologies.plan_sample import packaged
 
 _KEY, _QUEUE = "basket:7", "sim.left"

@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from sim.backends.memory.images import fake_images
 from sim.checks.journey import ANY, PROBLEM, AtMost, Contains, Step, SumsTo, filled, found, judge_journey
 from sim.checks.operations import NAMES, STEP
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
 from sim.topology.load import load_topology
 from sim.verdict import Status, Verdict
+from tests.memory.images import fake_images
 
 _STEPS = (
     Step("open", "POST", "/api/sav", 201, "customer", shows={"subject": "{mark}"}, keeps={"ticket": "ticket_id"}),

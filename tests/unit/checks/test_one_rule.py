@@ -10,7 +10,6 @@ from dataclasses import replace
 import pytest
 from sim.scenarios.kubernetes.checks.shopping import CALM, UPDATE
 
-from sim.backends.memory.images import fake_images
 from sim.checks import operations as ops
 from sim.checks.attempts import over_attempts
 from sim.checks.causes import INTERRUPTED
@@ -23,6 +22,7 @@ from sim.scenario import Evidence
 from sim.scenarios import SCENARIOS
 from sim.support.contention import Contention, Period
 from sim.verdict import Fidelity, Status, failed, passed
+from tests.memory.images import fake_images
 from tests.unit.samples.contention import BUSY, recorded
 from tests.unit.samples.histories.drill_histories import publish, seen, topology
 

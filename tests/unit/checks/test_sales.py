@@ -8,13 +8,13 @@ from typing import Any
 import pytest
 from sim.scenarios.platform.checks.commit_kills import judge_commit_kills
 
-from sim.backends.memory.images import fake_images
 from sim.checks.operations import CHECKOUT, DELIVERIES, KILL, ORDERS, STOCK
 from sim.checks.sales import judge_last_items
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
 from sim.topology.load import load_topology
 from sim.verdict import Status, Verdict
+from tests.memory.images import fake_images
 
 
 def _seen(op: str, outcome: Outcome = Outcome.OK, **detail: Any) -> Observation:

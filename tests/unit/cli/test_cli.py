@@ -61,8 +61,7 @@ from tests.unit.samples.program import Program
         ("run", "--compose", "shop", "--jobs", "2", "conformance"),
         ("run", "--compose", "shop", "--env", "staging", "conformance"),
         ("run", "--compose", "shop", "--keep", "always", "conformance"),
-        ("run", "--runtime", "fake", "--keep", "always", "conformance"),
-        ("run", "--runtime", "fake", "--image", "auth-service=a:1", "conformance"),
+        ("run", "--runtime", "podman", "conformance"),
         ("run", "--reuse", "--image", "auth-service=a:1", "conformance"),
         ("run", "--image", "auth-service=a:1", "conformance/cache-*"),
         ("run", "--jobs", "0", "conformance"),
@@ -115,8 +114,8 @@ def test_the_command_to_run_it_again_fails_again(sim: Program, tmp_path: Path) -
     name = "conformance/prometheus-alert-rules"
     first = sim("run", name, "--runtime", "fake", "--topology", "my shop.yaml", "--no-policies", "--seed", "4")
     command = first.stdout.partition("Run it again: sim ")[2].splitlines()[0]
-    assert command.endswith("--topology 'my shop.yaml' --no-policies --seed 4 --runtime fake")
-    assert first.returncode == sim(*shlex.split(command)).returncode == 1
+    assert command.endswith("--topology 'my shop.yaml' --no-policies --seed 4 --keep on-failure")
+    assert first.returncode == sim(*shlex.split(command), "--runtime", "fake").returncode == 1
 
 
 @pytest.mark.parametrize("typed", ["auth-servce", "aut"])

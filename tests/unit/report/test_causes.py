@@ -10,7 +10,6 @@ import pytest
 from rich.console import Console
 
 from sim.actions.failed_requests.evidence import FailedRequest, Line
-from sim.backends.memory.images import fake_images
 from sim.checks import operations as ops
 from sim.checks.judging import judge
 from sim.cli.runs.drill_view import DrillState
@@ -25,6 +24,7 @@ from sim.report.terminal import print_record
 from sim.scenario import Evidence
 from sim.scenarios import SCENARIOS
 from sim.verdict import Fidelity, Status, Subject
+from tests.memory.images import fake_images
 from tests.unit.samples.histories.drill_histories import seen, topology
 from tests.unit.samples.report_sample import sample_record
 

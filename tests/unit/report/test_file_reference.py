@@ -19,12 +19,12 @@ from ruamel.yaml import YAML
 
 from sim.acceptance import parse_acceptances
 from sim.errors import BadInput
-from sim.report.file_reference.files import ACCEPTED, PROJECT, TOPOLOGY, reference_files
 from sim.support.settings.accepted_keys import ENTRY_KEYS
 from sim.support.settings.image_build import BUILD_KEYS
 from sim.support.settings.objectives import OBJECTIVE_KEYS, Objective
 from sim.support.settings.project import SETTINGS, Project, find_project
 from sim.topology.load import parse_topology, same_platform, topology_text
+from tests.manual.file_reference.files import ACCEPTED, PROJECT, TOPOLOGY, reference_files
 from tests.unit.samples.own_programs import EVERY_FIELD, HEAD
 from tests.unit.samples.topologies import topology_variants
 

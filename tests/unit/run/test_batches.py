@@ -12,7 +12,6 @@ import pytest
 
 from sim.backends.containers.backend import Containers
 from sim.backends.interface import NO_CLUSTER, NewStack, ShowStartup, StackRequest
-from sim.backends.memory.backend import Memory
 from sim.backends.preparing import Say, StackOptions, read_topology_file
 from sim.backends.table import BACKENDS
 from sim.checks.judging import judge_run
@@ -32,6 +31,7 @@ from sim.support.shard_choice import ShardChoice
 from sim.topology.plan.model import Plan
 from sim.topology.requirements import binary_log
 from sim.verdict import Status, Verdict, failed, passed
+from tests.memory.backend import Memory
 from tests.unit.samples import worker_scenarios
 from tests.unit.samples.worker_runs import SilentProgress
 from tests.unit.samples.worker_scenarios import FOLDER, TABLE

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from sim.backends.preparing import StackOptions, fake_stack
+from sim.backends.preparing import StackOptions
 from sim.checks.operations import RESET, RIG_FAULT
 from sim.clock import SystemClock
 from sim.history import History, Outcome
@@ -19,6 +19,7 @@ from sim.run.session import Session
 from sim.scenario import Capability, HostLoad, Scenario, ScenarioContext
 from sim.scenarios import SCENARIOS
 from sim.verdict import passed
+from tests.memory.backend import fake_stack
 from tests.unit.samples.topologies.plan_sample import packaged, plan
 
 _TIMEOUT_S = 60.0

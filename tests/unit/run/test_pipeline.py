@@ -9,8 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.memory.platform import FakePlatform
-from sim.backends.preparing import StackOptions, TopologyFile, fake_stack
+from sim.backends.preparing import StackOptions, TopologyFile
 from sim.checks.operations import RIG_FAULT
 from sim.clock import ScaledClock
 from sim.errors import BadInput, Unreachable
@@ -23,6 +22,8 @@ from sim.run.selection import select
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.topology.load import topology_text
 from sim.verdict import Status, Verdict, failed, passed
+from tests.memory.backend import fake_stack
+from tests.memory.platform import FakePlatform
 from tests.unit.samples.topologies.plan_sample import packaged
 
 _CLOCK = ScaledClock(1000.0)

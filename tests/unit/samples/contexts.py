@@ -8,14 +8,14 @@ from dataclasses import dataclass, field, replace
 from typing import Any, cast
 
 from sim.actions.faults.by_hand import context_on
-from sim.backends.memory.images import fake_images
-from sim.backends.memory.platform import FakePlatform
 from sim.backends.undo import ActiveFault
 from sim.clock import Clock, SteppedClock
 from sim.errors import RigError
 from sim.history import History, Outcome
 from sim.scenario import HostLoad, Limits, OneOffResult, ScenarioContext, ServerState, Usage
 from sim.servers.planning.pods import build_plan
+from tests.memory.images import fake_images
+from tests.memory.platform import FakePlatform
 from tests.unit.samples.histories.drill_histories import topology
 
 

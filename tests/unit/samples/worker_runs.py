@@ -9,7 +9,6 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from sim.backends.interface import NewStack, ShowStartup, StackRequest
-from sim.backends.memory.backend import Memory
 from sim.backends.preparing import Say, StackOptions, TopologyFile
 from sim.clock import ScaledClock
 from sim.record import Record
@@ -17,6 +16,7 @@ from sim.run.execution import Run
 from sim.run.workers.coordinator import Coordinator
 from sim.run.workers.messages import Assignment
 from sim.topology.load import topology_text
+from tests.memory.backend import Memory
 from tests.unit.samples.topologies.plan_sample import packaged
 from tests.unit.samples.worker_scenarios import TABLE
 

@@ -8,7 +8,6 @@ import pytest
 from sim.scenarios.alerts.coverage import TRIED_BY, coverage
 from sim.scenarios.conformance.alert_series import and_can_fire
 
-from sim.backends.memory.images import fake_images
 from sim.checks.operations import ALERT_SERIES
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
@@ -16,6 +15,7 @@ from sim.scenarios import SCENARIOS
 from sim.topology.load import parse_topology, topology_remarks, topology_text
 from sim.topology.model import Topology
 from sim.verdict import Status, Verdict
+from tests.memory.images import fake_images
 from tests.unit.samples.topologies.plan_sample import packaged
 from tests.unit.samples.topologies.topology_variants import Edit, variant
 

@@ -13,7 +13,6 @@ from sim.scenarios.platform.checks.replicas import judge_replicas
 from sim.scenarios.platform.checks.service_trouble import DURING, HEALED, Expected, judge_trouble
 from sim.scenarios.platform.checks.shopping_journey import Traced
 
-from sim.backends.memory.images import fake_images
 from sim.checks.journey import PROBLEM
 from sim.checks.operations import BURST, DARK, DRAINED, FLOOD, POD, PROBE, REPLIES, SHARE, TRACE, WELL
 from sim.history import Observation, Outcome
@@ -21,6 +20,7 @@ from sim.scenario import Evidence
 from sim.topology.load import load_topology
 from sim.topology.names import deployment_names
 from sim.verdict import Status, Verdict, passed
+from tests.memory.images import fake_images
 
 _TOPOLOGY = load_topology()
 

@@ -7,7 +7,7 @@ import math
 import pytest
 
 from sim.errors import Refused, RigError
-from sim.servers.prometheus.fake_promql import Evaluator
+from tests.memory.servers.prometheus.fake_promql import Evaluator
 
 _SAMPLES = {
     "requests_total": [({"pod": "a", "status": "200"}, 90.0), ({"pod": "a", "status": "503"}, 10.0)],

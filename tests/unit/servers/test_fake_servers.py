@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from sim.backends.memory.images import fake_images
-from sim.backends.memory.platform import FakePlatform
-from sim.backends.preparing import StackOptions, fake_stack
+from sim.backends.preparing import StackOptions
 from sim.clock import SystemClock
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
+from tests.memory.backend import fake_stack
+from tests.memory.images import fake_images
+from tests.memory.platform import FakePlatform
 
 
 @pytest.fixture(scope="module")

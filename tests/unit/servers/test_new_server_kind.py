@@ -12,8 +12,7 @@ import pytest
 import yaml
 from sim.scenarios.failover.serving import serves
 
-from sim.backends.memory.platform import FakePlatform
-from sim.backends.preparing import StackOptions, fake_stack
+from sim.backends.preparing import StackOptions
 from sim.clock import SystemClock
 from sim.errors import BadInput, Unreachable
 from sim.history import History
@@ -25,6 +24,8 @@ from sim.servers.kinds import KINDS
 from sim.servers.readiness import ready_probe
 from sim.support.waiting import wait_until
 from sim.topology.model import Topology
+from tests.memory.backend import fake_stack
+from tests.memory.platform import FakePlatform
 from tests.unit.samples.static_web.kind import STATIC_WEB
 from tests.unit.samples.topologies.topology_variants import variant
 

@@ -14,12 +14,12 @@ from sim.scenarios import SCENARIOS
 from sim.servers.clients import LiveServers
 from sim.servers.data_parts import RecordedContents
 from sim.servers.endpoint import Endpoint
-from sim.servers.fake.model import Model, model_of
 from sim.servers.kind import Kind
 from sim.servers.kinds import KINDS
 from sim.servers.live import Live, live_of
 from sim.servers.stack_data import parts_of
 from sim.topology.plan.model import ServerSpec
+from tests.memory.servers.model import Model, model_of
 from tests.unit.samples.topologies.plan_sample import plan
 
 _DRIVERS = ("docker", "pika", "pymysql", "minio", "redis", "requests")

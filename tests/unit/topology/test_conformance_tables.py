@@ -6,13 +6,13 @@ from dataclasses import replace
 
 import pytest
 
-from sim.backends.memory.images import fake_images
 from sim.checks import tables
 from sim.scenario import Evidence
 from sim.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
+from tests.memory.images import fake_images
 
 
 @pytest.fixture(scope="module")

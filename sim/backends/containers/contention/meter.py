@@ -37,7 +37,7 @@ def metering(stack: str, run_pid: int, origin_s: float, *, by_itself: bool = Fal
     The run's own load is that of the process ``run_pid`` with all its children, of this stack or cluster, and of all
     others that the run starts. ``by_itself`` makes those others contention, as the copies of a verification are.
     """
-    from sim.backends.containers.host_helper import ask_host  # noqa: PLC0415 - the fake needs no docker library
+    from sim.backends.containers.host_helper import ask_host  # noqa: PLC0415 - the docker library is slow to load
 
     try:
         client = connect()

@@ -9,8 +9,6 @@ import pytest
 
 from sim.actions.load.consuming import ConsumerSpec, consuming
 from sim.actions.load.publishing import PublishSpec, id_of, pipelining
-from sim.backends.memory.images import fake_images
-from sim.backends.memory.platform import FakePlatform
 from sim.checks.ledger import ledger
 from sim.checks.operations import CONSUMER, LOAD
 from sim.clock import SteppedClock
@@ -18,6 +16,8 @@ from sim.history import Outcome, only
 from sim.scenario import ScenarioContext
 from sim.servers.planning.pods import build_plan
 from sim.servers.protocols.messaging_protocol import ConsumerMode
+from tests.memory.images import fake_images
+from tests.memory.platform import FakePlatform
 from tests.unit.samples.contexts import make_context
 from tests.unit.samples.histories.drill_histories import topology
 

@@ -23,11 +23,11 @@ from sim.backends.kubernetes.shared.cluster import Remit, SharedCluster
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.backends.kubernetes.shared.limits import Limits
 from sim.backends.kubernetes.shared.stack import _Inspection
-from sim.backends.memory.images import fake_images
 from sim.errors import RigError
 from sim.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
 from sim.topology.plan.model import Plan
+from tests.memory.images import fake_images
 from tests.unit.samples.api_server_stub import ApiServer, Reply, Request, api_server
 
 _NOTHING: Any = None

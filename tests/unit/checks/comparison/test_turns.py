@@ -10,8 +10,7 @@ import pytest
 from click.testing import CliRunner
 from sim.scenarios.throughput.requests import requests_of
 
-from sim.backends.memory.platform import FakePlatform
-from sim.backends.preparing import StackOptions, TopologyFile, fake_stack
+from sim.backends.preparing import StackOptions, TopologyFile
 from sim.checks.comparison.judgement import compare
 from sim.checks.comparison.model import Call, Comparison, Question
 from sim.checks.comparison.runs import interleaved, read_build
@@ -24,6 +23,8 @@ from sim.run.execution import Run
 from sim.run.interleaved_runs import BuildUnderTest, run_interleaved, second_goes_first
 from sim.topology.load import parse_topology, topology_text
 from sim.verdict import Status
+from tests.memory.backend import fake_stack
+from tests.memory.platform import FakePlatform
 
 _PRODUCTS = "products-service"
 _STACK = StackOptions(only=("api-gateway", "auth-service", _PRODUCTS))

@@ -10,7 +10,6 @@ import sys
 from collections import defaultdict
 from pathlib import Path
 
-from sim.backends.memory.images import fake_images
 from sim.checks.operations import COUNTERS, EDGES
 from sim.history import Observation, Outcome
 from sim.report.charts.isolation import access_results, summary
@@ -20,6 +19,7 @@ from sim.topology.load import load_topology
 from sim.topology.plan.cluster import cluster_of
 from sim.topology.policy.table import expected_table
 from sim.topology.policy.verdict import ConnectionResult
+from tests.memory.images import fake_images
 
 SCENARIO = "isolation/edges"
 _REACH = {True: "connected", False: "dropped"}

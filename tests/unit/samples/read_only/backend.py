@@ -9,9 +9,10 @@ from pathlib import Path
 from sim.backends.capabilities import Capability
 from sim.backends.control import PARTS, without
 from sim.backends.interface import NO_CLUSTER, Backend, FoundStack, NewStack, ShowStartup, StackRequest, StackSummary
-from sim.backends.preparing import Say, TopologyFile, fake_stack
+from sim.backends.preparing import Say, TopologyFile
 from sim.backends.stack_under_test import StackUnderTest
 from sim.topology.model import Topology
+from tests.memory.backend import fake_stack
 
 _LACKS = {**NO_CLUSTER, **dict.fromkeys(PARTS, "this stack is read-only")}
 

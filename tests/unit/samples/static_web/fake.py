@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from sim.servers.fake.model import Model
-from sim.servers.fake.processes import FakeProcesses
 from sim.topology.plan.model import ServerSpec
+from tests.memory.servers.model import Model
+from tests.memory.servers.processes import FakeProcesses
 
 
 class FakeStaticWeb:

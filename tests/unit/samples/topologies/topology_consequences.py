@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from sim.actions.faults.table import budgets
-from sim.backends.memory.images import fake_images
 from sim.checks.capacity import scaling
 from sim.checks.capacity.calibration import default_calibration
 from sim.checks.capacity.forecast import Platform
@@ -19,6 +18,7 @@ from sim.servers.planning.pods import build_plan
 from sim.topology.model import Topology
 from sim.topology.plan.zones import zones
 from sim.topology.promises import given_up
+from tests.memory.images import fake_images
 from tests.unit.samples.report_sample import sample_record
 from tests.unit.samples.topologies.plan_sample import SUBNET, images
 

@@ -6,11 +6,11 @@ import ipaddress
 
 import pytest
 
-from sim.backends.memory.images import fake_images
 from sim.errors import RigError
 from sim.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
 from sim.topology.plan.replicas import pods_of, with_replicas
+from tests.memory.images import fake_images
 
 _TOPOLOGY = load_topology()
 _PLAN = build_plan(_TOPOLOGY, "development", fake_images(_TOPOLOGY), "192.0.2.0/24")

@@ -11,10 +11,10 @@ import pytest
 
 from sim.errors import BadInput
 from sim.manifests.discover.connections.dependencies import dependencies
-from sim.report.file_reference.settings import project_schema
 from sim.support.redaction import GATE
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.supplied.guessing import MANAGED
+from tests.manual.file_reference.settings import project_schema
 from tests.unit.samples.verifications.verify_live_sample import deployment, env, made, service
 from tests.unit.verify.checks.starts_helpers import start
 from tests.unit.verify.supplied.samples import object_of, supplied, variables_of, web

@@ -14,11 +14,12 @@ from sim.backends.containers.data.snapshot import save, stack_spec
 from sim.backends.containers.data.snapshot_file import Snapshot, opened
 from sim.backends.containers.saved import active_faults
 from sim.backends.containers.saved.state import StackState
-from sim.backends.memory.platform import FakePlatform
-from sim.backends.preparing import StackOptions, fake_stack
+from sim.backends.preparing import StackOptions
 from sim.backends.undo import ActiveFault
 from sim.clock import SteppedClock
 from sim.errors import BadInput, RigError
+from tests.memory.backend import fake_stack
+from tests.memory.platform import FakePlatform
 from tests.unit.samples.topologies.plan_sample import packaged
 
 _KINDS: Any = frozenset({"redis", "mysql", "rabbitmq", "service"})

@@ -5,10 +5,11 @@ from __future__ import annotations
 import pytest
 
 from sim.backends.containers.pod.restarting import restart
-from sim.backends.memory.platform import FakePlatform
-from sim.backends.preparing import StackOptions, fake_stack
+from sim.backends.preparing import StackOptions
 from sim.clock import SteppedClock
 from sim.errors import BadInput, NotReady
+from tests.memory.backend import fake_stack
+from tests.memory.platform import FakePlatform
 from tests.unit.samples.topologies.plan_sample import packaged
 
 

@@ -1,0 +1,24 @@
+"""The option ``--runtime`` of ``sim run`` and ``sim drill``."""
+
+from __future__ import annotations
+
+import click
+
+from sim.backends.table import runtimes
+from sim.errors import BadInput
+
+
+def _require_known(_context: click.Context, _option: click.Parameter, name: str) -> str:
+    if name not in runtimes():
+        raise BadInput(f"There is no runtime {name!r}.", next_step=f"--runtime {' or '.join(runtimes())}")
+    return name
+
+
+runtime_option = click.option(
+    "--runtime",
+    metavar="NAME",
+    default="docker",
+    show_default=True,
+    callback=_require_known,
+    help="What runs the servers.",
+)
