@@ -16,9 +16,12 @@ from typing import Any, NoReturn, Self
 
 from pydantic import TypeAdapter, ValidationError
 
+from sim.backends.containers.host_facts import Host
+from sim.backends.server_rows import ServerRow, StartupSpan
 from sim.errors import BadInput
 from sim.nesting import parse_stored_json
 from sim.not_checked import NotChecked
+from sim.report.stored_files import read_text
 from sim.topology.model import Contradiction, Damage
 from sim.topology.plan.model import Departure
 from sim.topology.resolved_image import ResolvedImage
@@ -26,8 +29,6 @@ from sim.verdict import Entry, Fidelity, Status, Subject
 
 SCHEMA = 1
 RECORD_FILE = "record.json"
-HISTORY_FILE = "history.jsonl"
-TOPOLOGY_FILE = "topology.yaml"
 KUBERNETES = "kubernetes"
 """The ``runtime`` of a run on a cluster, and the component of its control plane among the images."""
 
@@ -35,17 +36,6 @@ AS_WRITTEN = "as-written"
 """The group of scenarios that run a part of the document both as it is written and with its correction."""
 
 _RUN_AGAIN = "run the scenarios again; do not edit the record by hand"
-
-
-@dataclass(frozen=True, slots=True)
-class Host:
-    """The machine and engine that ran the stack."""
-
-    cpus: int
-    memory_bytes: int
-    kernel: str
-    engine: str
-    python: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,41 +76,6 @@ class ImageRow:
             fidelity=self.fidelity,
             reason=self.reason,
         )
-
-
-@dataclass(frozen=True, slots=True)
-class ServerRow:
-    """One server of a stack.
-
-    ``ports``: name → published loopback port; ``ready_at_s`` is in seconds since the startup began. ``stack`` is set
-    only when a run had several stacks, which have servers of the same names.
-    """
-
-    name: str
-    kind: str
-    namespace: str
-    app: str
-    state: str
-    address: str
-    ports: Mapping[str, int]
-    fidelity: Fidelity
-    section: str
-    ready_at_s: float | None = None
-    stack: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class StartupSpan:
-    """When a server was created, started and ready, in seconds since the startup began; None when it never was.
-
-    ``stack`` is set only when a run had several stacks; each counts from its own start.
-    """
-
-    server: str
-    create_s: float
-    start_s: float | None = None
-    ready_s: float | None = None
-    stack: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -351,20 +306,6 @@ def parse_record(text: str, source: str) -> Record:
 def read_record(path: Path) -> Record:
     """Read a record file. Raises BadInput naming the file when it is missing, unreadable or not a record."""
     return parse_record(read_text(path), str(path))
-
-
-def read_text(path: Path) -> str:
-    """Read one of a run's files. Raises BadInput when it is missing or not UTF-8."""
-    try:
-        return path.read_text(encoding="utf-8")
-    except FileNotFoundError as error:
-        raise BadInput(
-            f"{path} does not exist.", next_step="give a folder that `sim run` wrote, such as reports/latest"
-        ) from error
-    except OSError as error:
-        raise BadInput(f"{path} cannot be read ({error.strerror}).") from error
-    except UnicodeDecodeError as error:
-        raise BadInput(f"{path}: not UTF-8 text (byte {error.start}).", next_step=_RUN_AGAIN) from error
 
 
 @functools.cache

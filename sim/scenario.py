@@ -13,12 +13,12 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
 
 from sim.backends.capabilities import Capability
-from sim.backends.control import Control, HostLoad, Limits, OneOffResult, ServerState, Usage
+from sim.backends.containers.host_facts import HostLoad
+from sim.backends.control import Control, Limits, OneOffResult, ServerState, Usage
 from sim.backends.effects import Effect, Safeguard
 from sim.clock import Clock
 from sim.errors import RigError, Unreachable
 from sim.history import TIME_DECIMALS, History, Observation, Outcome
-from sim.servers.kinds import KINDS
 from sim.servers.protocol import Servers
 from sim.support.contention import Contention, Meter, NoMeter
 from sim.topology.model import Topology
@@ -246,10 +246,9 @@ class Scenario:
         """The kinds that it uses with these parameters, and can do without."""
         return self.long_form.kinds if self.long_form and self.long_form.applies(self.parameters) else ()
 
-    def on_a_cluster(self) -> Scenario:
+    def on_a_cluster(self, pod_of_sidecar: Mapping[ServerKind, ServerKind]) -> Scenario:
         """A cluster's pods have no sidecars. Those have no address of their own, so their pod stands for them."""
-        pods = {kind.name: kind.sidecar_of for kind in KINDS.values() if kind.sidecar_of}
-        return replace(self, needs=tuple(dict.fromkeys(pods.get(kind, kind) for kind in self.needs)))
+        return replace(self, needs=tuple(dict.fromkeys(pod_of_sidecar.get(kind, kind) for kind in self.needs)))
 
     def among(self, kinds: Container[str]) -> Scenario:
         """For a stack that has only these kinds of servers."""

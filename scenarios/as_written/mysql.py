@@ -10,7 +10,8 @@ from sim.backends.control import ContainerManifest, StockServer
 from sim.checks.corrections import affected_environments
 from sim.errors import RigError
 from sim.scenario import Capability, ScenarioContext
-from sim.servers.mysql.plan import arguments_in, documented_flags
+from sim.servers.mysql.plan import arguments_in
+from sim.servers.mysql.startup import documented_flags
 from sim.topology.model import Database
 from sim.topology.plan.model import FileSpec, ServerSpec
 

@@ -19,8 +19,7 @@ from sim.backends.probing.network import PodNetwork
 from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
-from sim.topology.plan.policies import one_way
-from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol
+from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol, one_way
 from sim.topology.policy.policy_mutations import PolicyMutation, mutations_of
 from sim.topology.policy.verdict import oracle_of
 

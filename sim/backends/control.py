@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, NoReturn, Protocol, cast
 
 from sim.backends.capabilities import Capability
+from sim.backends.containers.host_facts import HostLoad
 from sim.backends.power_loss import VolatileDisks
 from sim.backends.probing.network import PodNetwork
 from sim.backends.undo import ActiveFault
@@ -48,16 +49,6 @@ class Usage:
     memory_bytes: int
     periods: int = 0
     cpu_s: float = 0.0
-
-
-@dataclass(frozen=True, slots=True)
-class HostLoad:
-    """The engine's machine: CPU seconds of all cores since boot, and how many threads run or are runnable now."""
-
-    cpus: int
-    busy_s: float
-    waiting_for_disk_s: float
-    running: int
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,10 +16,12 @@ from typing import TYPE_CHECKING, ClassVar
 
 from sim.backends.capabilities import Capability
 from sim.backends.effects import Effect
-from sim.backends.preparing import Say, StackOptions, TopologyFile, available_kinds, check_names
+from sim.backends.preparing import StackOptions, available_kinds, check_names
 from sim.backends.stack_under_test import StackUnderTest
 from sim.clock import Clock, SystemClock
 from sim.errors import BadInput, RigError
+from sim.support.wording import Say
+from sim.topology.load import TopologyFile
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import Plan, ServerKind
 from sim.topology.resolved_image import ResolvedImage

@@ -15,7 +15,8 @@ from sim.servers.planning.budget import budget, does_not_fit
 from sim.servers.planning.differences import EVERY_SERVER, POLICIES
 from sim.servers.planning.pods import COMPONENTS, build_plan, server_kinds
 from sim.servers.service.plan import given_images
-from sim.topology.load import parse_topology, self_contained, topology_remarks, topology_text
+from sim.support.wording import Say
+from sim.topology.load import TopologyFile
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import chosen_environment
 from sim.topology.plan.backing import one_node_departure, with_one_broker_node
@@ -32,7 +33,6 @@ if TYPE_CHECKING:
 
     from sim.backends.containers.lifecycle import StackSpec
 
-Say = Callable[[str], None]
 _ANY_SUBNET = "192.0.2.0/24"
 """Until a stack starts: the range for documentation (RFC 5737); no packet is sent there."""
 
@@ -71,27 +71,6 @@ class StackOptions:
     backing: bool = False
     one_broker_node: bool = False
     also: tuple[str, ...] = ()
-
-
-@dataclass(frozen=True, slots=True)
-class TopologyFile:
-    """A topology as read: its text is saved with the stack and with every run."""
-
-    text: str
-    topology: Topology
-
-
-def read_topology_file(path: Path | None, say: Say | None = None) -> TopologyFile:
-    """Read and validate a topology. Raises BadInput before anything else happens.
-
-    ``say`` receives warnings about entries that are probably mistakes.
-    """
-    text, source = topology_text(path), str(path) if path else "the packaged topology"
-    topology = parse_topology(text, source)
-    if say is not None:
-        for remark in topology_remarks(topology, text, source):
-            say(remark)
-    return TopologyFile(*self_contained(text, topology, path))
 
 
 def on_single_servers(document: TopologyFile, say: Say) -> TopologyFile:

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
+from sim.backends.containers.host_facts import Host
 from sim.backends.control import Control
 from sim.backends.effects import Safeguard
 from sim.backends.reset_report import Reset
-from sim.record import Host, ServerRow, StartupSpan
+from sim.backends.server_rows import ServerRow, StartupSpan
 from sim.servers.protocol import Servers
 from sim.topology.plan.model import Plan
 

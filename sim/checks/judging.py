@@ -24,19 +24,10 @@ from sim.checks.probe_delay import probe_delay_s
 from sim.checks.subjects import subject_of
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput, OwnScenarioError
 from sim.history import Observation, only, read_history
-from sim.record import (
-    HISTORY_FILE,
-    KUBERNETES,
-    RECORD_FILE,
-    TOPOLOGY_FILE,
-    ImageRow,
-    Record,
-    ScenarioResult,
-    read_record,
-    read_text,
-)
+from sim.record import KUBERNETES, RECORD_FILE, ImageRow, Record, ScenarioResult, read_record
+from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.scenario import Evidence, Scenario
-from sim.servers.kinds import KINDS
+from sim.servers.kinds import KINDS, POD_OF_SIDECAR
 from sim.topology.load import parse_topology
 from sim.topology.model import Topology
 from sim.topology.resolved_image import ResolvedImage
@@ -177,7 +168,9 @@ def judge_run(
     for name, result in known.items():
         scenario, rows = scenarios[name], (record.shard_run_of(name) or record).images
         batch = batches.setdefault((result.runtime, result.environment, rows), [])
-        batch.append(scenario.on_a_cluster() if (result.runtime or record.runtime) == KUBERNETES else scenario)
+        batch.append(
+            scenario.on_a_cluster(POD_OF_SIDECAR) if (result.runtime or record.runtime) == KUBERNETES else scenario
+        )
     for (runtime, environment, rows), batch in batches.items():
         images = {row.component: row.resolved() for row in rows}
         for one in judge_history(directory / HISTORY_FILE, batch, topology, environment or record.environment, images):

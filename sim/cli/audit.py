@@ -142,9 +142,8 @@ def audit_rendered(topology_path: Path | None, environment: EnvironmentName) -> 
 def _audit_topology(
     chosen: VerifyOptions, topology_path: Path | None, environment: EnvironmentName
 ) -> tuple[Status, Audit]:
-    from sim.backends.preparing import read_topology_file  # noqa: PLC0415 - slow to load, and a PATH needs none of it
     from sim.manifests.audit.topology_budgets import budget_findings  # noqa: PLC0415
-    from sim.topology.load import PACKAGED  # noqa: PLC0415
+    from sim.topology.load import PACKAGED, read_topology_file  # noqa: PLC0415
 
     file = read_topology_file(topology_path)
     documented = file.topology.environments[chosen_environment(file.topology, environment)]
@@ -157,9 +156,9 @@ def _audit_topology(
 @contextmanager
 def _temporary_manifests(topology_path: Path | None, environment: EnvironmentName) -> Iterator[tuple[Path, Path, Path]]:
     """A temporary tree, its overlay for the environment, and its folder for Argo CD."""
-    from sim.backends.preparing import read_topology_file  # noqa: PLC0415 - slow to load, and a PATH needs none of it
     from sim.cli.documented_manifests import kustomize_files  # noqa: PLC0415
     from sim.manifests.render.kustomize.layout import Layout  # noqa: PLC0415
+    from sim.topology.load import read_topology_file  # noqa: PLC0415 - slow to load, and a PATH needs none of it
 
     topology = read_topology_file(topology_path).topology
     layout = Layout.of(topology)

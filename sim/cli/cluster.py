@@ -67,9 +67,8 @@ def up(
         from sim.backends.kubernetes.inspection.status import cluster_status  # noqa: PLC0415
         from sim.backends.kubernetes.lifecycle import ClusterSpec, open_cluster, resume_cluster, start_cluster  # noqa: PLC0415
         from sim.backends.kubernetes.operators.real.preparing import preparing  # noqa: PLC0415
-        from sim.backends.preparing import read_topology_file  # noqa: PLC0415
         from sim.cli.cluster_operators import install_all, operators_named  # noqa: PLC0415
-        from sim.topology.load import same_platform  # noqa: PLC0415
+        from sim.topology.load import read_topology_file, same_platform  # noqa: PLC0415
 
     options.check_stack_name(name)
     wanted = operators_named(options.split_names(controllers))

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from sim.backends.preparing import StackOptions, on_single_servers, planner, read_topology_file
+from sim.backends.preparing import StackOptions, on_single_servers, planner
 from sim.cli.terminal.spinner import say
 from sim.manifests.render.documented import documented_images
+from sim.topology.load import read_topology_file
 from sim.topology.plan.model import Plan
 
 ANY_SUBNET = "10.0.0.0/24"

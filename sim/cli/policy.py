@@ -9,12 +9,13 @@ from pathlib import Path
 
 import click
 
-from sim.backends.preparing import StackOptions, planner, read_topology_file
+from sim.backends.preparing import StackOptions, planner
 from sim.cli import options
 from sim.errors import BadInput
 from sim.manifests.read.policies import load_manifests
 from sim.manifests.render.documented import documented_images
 from sim.support.wrapping import wrapped
+from sim.topology.load import read_topology_file
 from sim.topology.model import EnvironmentName
 from sim.topology.plan.cluster import cluster_of
 from sim.topology.policy.implied_pods import with_implied_pods

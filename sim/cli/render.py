@@ -7,13 +7,7 @@ from pathlib import Path
 
 import click
 
-from sim.backends.preparing import (
-    StackOptions,
-    TopologyFile,
-    images_for,
-    planner,
-    read_topology_file,
-)
+from sim.backends.preparing import StackOptions, images_for, planner
 from sim.cli import options
 from sim.cli.docs import manual_folder
 from sim.cli.documented_manifests import ANY_REPOSITORY, ANY_SUBNET, kustomize_files
@@ -26,6 +20,7 @@ from sim.manifests.render.policies import policy_files
 from sim.manifests.render.prometheus import render_prometheus
 from sim.support.settings import project
 from sim.support.whole_files import write_whole
+from sim.topology.load import TopologyFile, read_topology_file
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import chosen_environment
 from sim.topology.plan.model import Plan

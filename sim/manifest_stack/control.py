@@ -23,11 +23,11 @@ from sim.backends.kubernetes.ports.published import published_endpoint
 from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
-from sim.errors import Refused, RigError, Unreachable
+from sim.errors import NeedsDocumentedPlatform, Refused, RigError, Unreachable
 from sim.manifest_stack.relay_pods import restore_containers
 from sim.manifest_stack.workloads import JOB, Workloads
 from sim.servers.endpoint import Endpoint
-from sim.servers.readiness import why_not_listening
+from sim.servers.listening import why_not_listening
 from sim.support.waiting import poll
 from sim.topology.plan.model import Plan, ServerSpec
 from sim.verify.cluster.rollout import prompt_kubelet, revision_of
@@ -149,6 +149,9 @@ class WorkloadControl(ClusterControl):
     def renew(self, server: str) -> None:  # type: ignore[override]  # the base class only raises
         """Ends what ``sim dev`` has done to its workload."""
         restore_containers(self.api, self._workloads.by_name[self._plan.server(server).app])
+
+    def restore_access(self, server: str, arguments: Sequence[str]) -> None:  # noqa: ARG002 - the interface's
+        raise NeedsDocumentedPlatform(f"sim does not change the accounts of {server}.")
 
     def log_stream(
         self,

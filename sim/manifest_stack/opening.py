@@ -1,4 +1,4 @@
-"""Opens the stack that a command or a test means, of the documented platform or of the user's manifests."""
+"""Opens a stack of the user's manifests, and tells what faults can do on it."""
 
 from __future__ import annotations
 
@@ -10,25 +10,12 @@ from typing import TYPE_CHECKING, TypeGuard
 from sim.actions.faults.table import ALL_FAULTS, DRILL_FAULTS, FaultKind
 from sim.backends.containers.data import freshness
 from sim.backends.containers.engine import connect
-from sim.backends.containers.inventory import meant_manifests, resolve_stack_id
+from sim.backends.containers.live_stack import LiveStack
 from sim.backends.containers.saved import active_faults, checkpoints, cluster_state, restarts, state
-from sim.backends.containers.stack import LiveStack, open_stack
 from sim.errors import RigError, SimError
 
 if TYPE_CHECKING:
     from sim.manifest_stack.stack import ManifestStack
-
-
-def meant_stack(stack: str | None) -> str:
-    """Raises BadInput when there is none, or several."""
-    return meant_manifests(stack) or resolve_stack_id(stack)
-
-
-def open_meant(stack: str | None, *, only_started: bool = False) -> LiveStack:
-    client, stack_id = connect(), meant_stack(stack)
-    if cluster_state.has_manifests(stack_id):
-        return open_manifests(stack_id, only_started=only_started)
-    return open_stack(client, stack_id)
 
 
 def open_manifests(stack_id: str, *, only_started: bool = False) -> ManifestStack:

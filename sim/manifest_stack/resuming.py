@@ -13,7 +13,6 @@ from sim.backends.kubernetes.lifecycle import open_cluster, resume_cluster, stop
 from sim.backends.kubernetes.nodes.containers import Nodes
 from sim.backends.kubernetes.own_cluster import was_left_in_use
 from sim.backends.kubernetes.platform.view import PodView
-from sim.backends.preparing import Say
 from sim.errors import BadInput
 from sim.manifest_stack.attaching import undo_drills
 from sim.manifest_stack.checkpoints.earlier_release import adopt_kept_data
@@ -26,6 +25,7 @@ from sim.manifest_stack.saved import load_deployment
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.workloads import Workloads
 from sim.support.waiting import poll
+from sim.support.wording import Say
 
 _KUBELET_TIMEOUT_S = 120.0
 

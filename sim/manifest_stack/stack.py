@@ -9,18 +9,22 @@ from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
+from typing import NoReturn, cast
 
+from sim.backends.capabilities import Capability
 from sim.backends.containers.data import freshness
 from sim.backends.containers.engine import connect
+from sim.backends.containers.live_stack import LiveStack
 from sim.backends.containers.saved import checkpoints, cluster_state
 from sim.backends.containers.saved.state import StackState
-from sim.backends.containers.stack import LiveStack
+from sim.backends.control import PARTS, Control, without
 from sim.backends.kubernetes.inspection.readiness import has_condition
 from sim.backends.kubernetes.lifecycle import open_cluster
 from sim.backends.kubernetes.platform.view import PodView
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.backends.reset_report import Reset
-from sim.errors import Unreachable
+from sim.backends.server_rows import ServerRow
+from sim.errors import NeedsDocumentedPlatform, Unreachable
 from sim.manifest_stack.addresses import Addresses, Ports, publish_addresses, read_addresses
 from sim.manifest_stack.checkpoints.checkpoints import Checkpoints
 from sim.manifest_stack.checkpoints.resetting import reset
@@ -31,10 +35,10 @@ from sim.manifest_stack.secret_values import adopt_secrets
 from sim.manifest_stack.variables import LocalVariables
 from sim.manifest_stack.workloads import JOB, Workloads
 from sim.manifests.discover.model import Workload
-from sim.record import ServerRow
 from sim.servers.data_parts import Part, RecordedContents
 from sim.servers.endpoint import Endpoint, Probe
-from sim.servers.readiness import why_not_listening
+from sim.servers.listening import why_not_listening
+from sim.servers.protocol import Servers
 from sim.servers.settings import ServerSettings
 from sim.support.waiting import poll
 from sim.topology.plan.model import LOOPBACK, Limits, Plan, ServerSpec
@@ -44,6 +48,16 @@ from sim.verify.cluster.view import CONTROLLERS, controller_of
 
 OUTDATED = "outdated"
 _FORWARDING_TIMEOUT_S = 10.0
+_LACKS = dict.fromkeys(
+    PARTS.keys() - {Capability.FAULTS, Capability.PACKET_FAULTS}, "it needs a stack of the documented platform"
+)
+
+
+class _NoClients:
+    """Only the documented platform's servers have the clients that scenarios use."""
+
+    def __getattr__(self, name: str) -> NoReturn:
+        raise NeedsDocumentedPlatform(f"A stack of your own manifests has no client {name}.")
 
 
 class ManifestStack(LiveStack):
@@ -76,6 +90,14 @@ class ManifestStack(LiveStack):
         self.data = ServerData(self.workloads, control, checkpoints.folder(stack_id))
         self.checkpoints = Checkpoints(self.running, self.deployment, self.workloads, control, self.data)
         self.follow_pods()
+
+    @property
+    def control(self) -> Control:
+        return without(self.engine, _LACKS)
+
+    @property
+    def servers(self) -> Servers:
+        return cast("Servers", _NoClients())
 
     @property
     def plan_with_jobs(self) -> Plan:
@@ -179,7 +201,7 @@ class ManifestStack(LiveStack):
             section="",
         )
 
-    def wait_for_cluster(self, kinds: object = ()) -> None:
+    def wait_for_cluster(self) -> None:
         """The manifests' own probes decide."""
 
     def data_parts(self, fresh: RecordedContents) -> Sequence[Part]:

@@ -18,7 +18,6 @@ from sim.backends.kubernetes.inspection.health import holds_updates_back
 from sim.backends.kubernetes.lifecycle import open_cluster
 from sim.backends.kubernetes.nodes.copies import NodeCopies
 from sim.backends.kubernetes.resources import PODS, Object, namespace_of, uid_of
-from sim.backends.preparing import Say
 from sim.errors import BadInput, SimError
 from sim.history import Outcome
 from sim.manifest_stack.ephemeral.data_files import files_at_risk, may_have_data
@@ -46,6 +45,7 @@ from sim.report.redacted_results import redacted_results
 from sim.result import Step
 from sim.support.generated import GENERATED_VALUES
 from sim.support.redaction import GATE
+from sim.support.wording import Say
 from sim.topology.object_id import ObjectId
 from sim.topology.plan.resolver import server_called
 from sim.verdict import Status

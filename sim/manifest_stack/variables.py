@@ -16,7 +16,7 @@ from sim.manifests.discover.connections.hosts import Services, by_name, hosts_in
 from sim.manifests.discover.model import Server, Service, Workload
 from sim.servers.discovered.developing import Developing, developing_of
 from sim.servers.endpoint import Endpoint
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.topology.plan.model import LOOPBACK
 from sim.verify.checks.accepted.accounts import client_accounts
 

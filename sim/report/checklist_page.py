@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from sim.report.checklist.evidence import State, Ticked
 from sim.report.checklist.text import LEGEND, SYMBOLS, TITLES
-from sim.report.page import write_page
+from sim.report.run.pages import PAGES
 
 _KINDS = {State.SHOWN: "pass", State.BROKEN: "fail", State.OPEN: "unknown", State.BY_HAND: "unknown"}
 
@@ -16,7 +16,7 @@ def render_checklist_html(ticked: Sequence[Ticked], platform: str, printed_on: s
         (TITLES[phase], [each for each in ticked if each.box.phase is phase])
         for phase in dict.fromkeys(each.box.phase for each in ticked)
     ]
-    return write_page(
+    return PAGES.write(
         "checklist.html.j2",
         platform=platform,
         printed_on=printed_on,

@@ -10,8 +10,8 @@ from sim.checks.comparison.model import Call, Change, Comparison
 from sim.checks.statistics.ratios import Ratio
 from sim.record import plain
 from sim.report.junit import Case, Ending, Suite, write_junit
+from sim.report.labels import number_text
 from sim.report.printable import one_line
-from sim.report.summary import number_text
 
 KINDS = {Call.REGRESSION: "fail", Call.IMPROVEMENT: "pass", Call.SAME: "pass", Call.INCONCLUSIVE: "unknown"}
 SYMBOLS = {Call.REGRESSION: "✗", Call.IMPROVEMENT: "↑", Call.SAME: "=", Call.INCONCLUSIVE: "?"}

@@ -10,7 +10,7 @@ from markupsafe import Markup
 from sim.checks.comparison.model import Comparison
 from sim.report.charts.svg import clipped, drawing, element, line, text
 from sim.report.comparison import Row, heads, rows
-from sim.report.page import write_page
+from sim.report.run.pages import PAGES
 from sim.verdict import Status
 
 _WIDTH, _LEFT, _RIGHT, _TOP, _ROW = 900.0, 300.0, 868.0, 30.0, 26.0
@@ -24,7 +24,7 @@ def render_comparison_html(comparison: Comparison) -> str:
     """The whole page. The same comparison always gives the same text."""
     found = rows(comparison)
     drawn = [row for row in found if row.worse is not None]
-    return write_page(
+    return PAGES.write(
         "comparison.html.j2",
         comparison=comparison,
         kind=comparison.status.value.lower(),

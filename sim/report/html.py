@@ -22,15 +22,16 @@ from sim.record import Record
 from sim.report.charts import isolation, operations, platform_diagram, thumbnails
 from sim.report.charts.chart import Chart
 from sim.report.charts.scenario_charts import charts, with_expected_errors
-from sim.report.page import TEMPLATES, anchor, write_page
+from sim.report.labels import FIDELITY_MARKS
+from sim.report.page import anchor
 from sim.report.printable import tail
 from sim.report.run import run_details, unsettled
 from sim.report.run.answers import answers, changes, rendered_changes
 from sim.report.run.failed_requests import failure_views
 from sim.report.run.overview import tiles
+from sim.report.run.pages import PAGES
 from sim.report.run.resets import resets
 from sim.report.summary import (
-    FIDELITY_MARKS,
     SUBJECT_WORDS,
     by_cause,
     by_group,
@@ -108,8 +109,8 @@ def render_html(
         ("resets", "Resets", bool(between)),
         ("differences", "Differences", bool(record.contradictions or departures)),
     ]
-    script = (TEMPLATES / "filter.js").read_text(encoding="utf-8")
-    return write_page(
+    script = (PAGES.folder / "filter.js").read_text(encoding="utf-8")
+    return PAGES.write(
         "index.html.j2",
         record=record,
         script=Markup(script),  # noqa: S704 - our own file

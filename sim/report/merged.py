@@ -12,8 +12,9 @@ from pathlib import Path
 from sim.checks.merging import ShardFolder
 from sim.errors import RigError
 from sim.history import read_history
-from sim.record import HISTORY_FILE, TOPOLOGY_FILE, Record
+from sim.record import Record
 from sim.report.folders import new_run_directory, point_latest
+from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.report.write import log_path, write_run
 from sim.topology.model import Topology
 

@@ -3,52 +3,53 @@
 from __future__ import annotations
 
 import re
-from functools import cache
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
 from pathlib import Path
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from markupsafe import Markup
 
+from sim.report.labels import duration_text, number_text
 from sim.report.printable import one_line, printable
-from sim.report.run.key_number import key_number
-from sim.report.summary import (
-    duration_text,
-    effect_of_cause,
-    has_fidelity,
-    number_text,
-    word,
-)
 from sim.support.wording import some
 
-TEMPLATES = Path(__file__).parent / "templates"
+SHARED_TEMPLATES = Path(__file__).parent / "templates"
 SHARED_STYLESHEET = "charts.css"
 """The colours and the charts. It comes before a page's own."""
 
 
-def write_page(template: str, stylesheet: str = "report.css", /, **values: object) -> str:
-    sheets = ((TEMPLATES / name).read_text(encoding="utf-8") for name in (SHARED_STYLESHEET, stylesheet))
-    css = Markup("".join(sheets))  # noqa: S704 - our own files
-    return page_environment().get_template(template).render(css=css, **values)
+@dataclass(frozen=True)
+class Pages:
+    """The templates and the stylesheet in a folder, with the filters that they use beside the common ones."""
 
+    folder: Path
+    stylesheet: str
+    filters: Mapping[str, Callable[..., object]] = field(default_factory=dict)
 
-@cache
-def page_environment() -> Environment:
-    """The template environment. Every inserted value is escaped and made printable."""
-    environment = Environment(
-        loader=FileSystemLoader(TEMPLATES),
-        autoescape=True,
-        undefined=StrictUndefined,
-        trim_blocks=True,
-        lstrip_blocks=True,
-        finalize=_fit,
-    )
-    environment.filters.update(
-        anchor=anchor, line=one_line, key_number=key_number, number=number_text, short=_short_digest, word=word
-    )
-    environment.filters.update(
-        effect=effect_of_cause, has_fidelity=has_fidelity, duration=duration_text, some=some, coded=_coded
-    )
-    return environment
+    def write(self, template: str, /, **values: object) -> str:
+        css = Markup(self.css())  # noqa: S704 - our own files
+        return self.environment.get_template(template).render(css=css, **values)
+
+    def css(self) -> str:
+        sheets = (SHARED_TEMPLATES / SHARED_STYLESHEET, self.folder / self.stylesheet)
+        return "".join(sheet.read_text(encoding="utf-8") for sheet in sheets)
+
+    @cached_property
+    def environment(self) -> Environment:
+        """Every inserted value is escaped and made printable."""
+        environment = Environment(
+            loader=FileSystemLoader((self.folder, SHARED_TEMPLATES)),
+            autoescape=True,
+            undefined=StrictUndefined,
+            trim_blocks=True,
+            lstrip_blocks=True,
+            finalize=_fit,
+        )
+        environment.filters.update(anchor=anchor, line=one_line, number=number_text, duration=duration_text)
+        environment.filters.update(short=_short_digest, some=some, coded=_coded, **self.filters)
+        return environment
 
 
 def _fit(value: object) -> object:

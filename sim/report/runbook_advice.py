@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from sim.backends.server_rows import ServerRow
 from sim.checks.operations import FAULT
 from sim.history import Observation, only
-from sim.record import ServerRow
 from sim.servers.kinds import KINDS
 from sim.topology.model import Broker
 

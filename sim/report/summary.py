@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from sim.checks.closing import counts
 from sim.not_checked import REASONS
 from sim.record import AS_WRITTEN, Record, ScenarioResult
+from sim.report.labels import FIDELITY_WORDS
 from sim.report.run.unsettled import failed_promises, open_skips
 from sim.support.wording import counted
 from sim.verdict import Fidelity, Status, Subject
@@ -31,15 +32,9 @@ _EXIT_MEANINGS = {
     Status.UNKNOWN: "exit 3: unknown, because the evidence is incomplete",
 }
 
-FIDELITY_WORDS = {
-    Fidelity.DOCUMENTED: "documented",
-    Fidelity.SAME_SOFTWARE: "same software",
-    Fidelity.STAND_IN: "stand-in",
-}
 
 KNOWN = "KNOWN"
 """Printed for a known contradiction in place of FAIL, which does not belong above a verdict that passes."""
-FIDELITY_MARKS = {Fidelity.DOCUMENTED: "●", Fidelity.SAME_SOFTWARE: "◐", Fidelity.STAND_IN: "○"}
 
 SUBJECT_WORDS = {
     Subject.YOURS: "your manifests or images",
@@ -304,20 +299,6 @@ def word(result: ScenarioResult) -> str:
     if result.contradiction:
         return _KNOWN
     return _BEYOND if result.beyond_fidelity else result.verdict.value.lower()
-
-
-def number_text(value: float) -> str:
-    """A number for readers: no trailing zeros, thousands separated, four digits if it is small."""
-    if value == int(value) and abs(value) < 1e15:
-        return f"{int(value):,}".replace(",", "\N{NARROW NO-BREAK SPACE}")
-    return f"{value:.4g}" if abs(value) < 1000 else f"{value:,.1f}".replace(",", "\N{NARROW NO-BREAK SPACE}")
-
-
-def duration_text(seconds: float) -> str:
-    """In three digits or so: ``0.42 ms``, ``38 ms``, ``1.20 s``."""
-    if seconds >= 1:
-        return f"{seconds:.2f} s"
-    return f"{seconds * 1000:.0f} ms" if seconds >= 0.01 else f"{seconds * 1000:.2f} ms"
 
 
 def _names(listed: Iterable[str]) -> str:

@@ -17,13 +17,13 @@ from rich.text import Text
 
 from sim import acceptance
 from sim.record import Record, ScenarioResult
+from sim.report.labels import FIDELITY_MARKS
 from sim.report.printable import one_line, shortened
 from sim.report.run.answers import answers, answers_everything, changes
 from sim.report.run.key_number import key_number
 from sim.report.run.last_screen import STATUS_STYLES, answer_lines, change_lines, packed
 from sim.report.run.unsettled import acceptances, accepting_lines, failed_promises, not_run
 from sim.report.summary import (
-    FIDELITY_MARKS,
     KNOWN,
     SUBJECT_WORDS,
     by_cause,

@@ -13,10 +13,11 @@ from urllib.parse import quote
 
 from sim.errors import RigError
 from sim.history import Observation, read_history
-from sim.record import HISTORY_FILE, RECORD_FILE, Record
+from sim.record import RECORD_FILE, Record
 from sim.report.html import render_html
 from sim.report.run.histograms import write_histograms
 from sim.report.run.run_junit import render_junit
+from sim.report.stored_files import HISTORY_FILE
 from sim.support.gated_output import safeguard_file, write_gated
 from sim.support.redaction import GATE
 from sim.topology.model import Topology

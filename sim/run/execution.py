@@ -13,10 +13,11 @@ from typing import Protocol
 
 from sim import __version__
 from sim.backends.containers.host import describe_without_engine
+from sim.backends.containers.host_facts import Host
 from sim.backends.containers.startup import Progress
 from sim.backends.images.server_versions import chosen_versions
 from sim.backends.kubernetes.protocol import OPERATOR_PARTS
-from sim.backends.preparing import TopologyFile
+from sim.backends.server_rows import ServerRow, StartupSpan
 from sim.backends.stack_under_test import StackUnderTest
 from sim.checks.closing import closed
 from sim.checks.corrections import must_change
@@ -24,21 +25,9 @@ from sim.checks.judging import judge_history
 from sim.checks.operations import RESET, RIG_FAULT
 from sim.clock import Clock
 from sim.history import History, Observation, Outcome, read_history
-from sim.record import (
-    HISTORY_FILE,
-    TOPOLOGY_FILE,
-    BrokenPromise,
-    ContradictionRow,
-    Host,
-    ImageRow,
-    LeftOut,
-    Record,
-    ScenarioResult,
-    ServerRow,
-    Shard,
-    StartupSpan,
-)
+from sim.record import BrokenPromise, ContradictionRow, ImageRow, LeftOut, Record, ScenarioResult, Shard
 from sim.report.folders import point_latest
+from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.report.write import write_run
 from sim.run.attempts import images_of
 from sim.run.lanes import Step
@@ -46,6 +35,7 @@ from sim.run.live_verdict import LiveVerdict, VerdictUpdate
 from sim.run.scenario_runner import ScenarioRunner
 from sim.run.session import Session
 from sim.scenario import Scenario
+from sim.topology.load import TopologyFile
 from sim.topology.plan.model import Plan
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Entry, Status

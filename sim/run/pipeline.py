@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from sim.backends.interface import Backend
-from sim.backends.preparing import Say, StackOptions, TopologyFile, read_topology_file
+from sim.backends.preparing import StackOptions
 from sim.backends.table import BACKENDS
 from sim.errors import BadInput
 from sim.not_checked import NotChecked
@@ -29,6 +29,8 @@ from sim.run.skipping import skipped
 from sim.run.verdict_feed import VerdictFeed
 from sim.scenario import Scenario
 from sim.support.shard_choice import ShardChoice
+from sim.support.wording import Say
+from sim.topology.load import TopologyFile, read_topology_file
 from sim.topology.model import Topology
 from sim.topology.promises import given_up
 

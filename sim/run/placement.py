@@ -7,13 +7,15 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 
 from sim.backends.interface import Backend, FoundStack
-from sim.backends.preparing import StackOptions, TopologyFile
+from sim.backends.preparing import StackOptions
 from sim.not_checked import NotChecked
 from sim.record import KUBERNETES, LeftOut
 from sim.run.partial_stack import fitted_to, lacking_for_all, part_of
 from sim.run.selection import lacking
 from sim.run.skipping import TopologyGaps, skipped
 from sim.scenario import Capability, Scenario
+from sim.servers.kinds import POD_OF_SIDECAR
+from sim.topology.load import TopologyFile
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
 from sim.topology.plan.model import Plan, ServerKind
@@ -57,7 +59,7 @@ class Place:
 
     def fitted(self, scenario: Scenario) -> Scenario:
         if self.backend.runtime == KUBERNETES:
-            return scenario.on_a_cluster()
+            return scenario.on_a_cluster(POD_OF_SIDECAR)
         return fitted_to(scenario, self.file.topology, self.started) if self.started else scenario
 
     def reason_against(self, scenario: Scenario) -> str:

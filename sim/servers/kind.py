@@ -11,7 +11,6 @@ from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
-from sim.servers.discovered.store import ImageRecipe, Store
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.draft import Draft
 from sim.topology.plan.model import ServerKind, ServerSpec
@@ -63,11 +62,6 @@ class Kind:
     """The kind in whose pod it runs."""
     policies: Callable[[Topology, EnvironmentName, Container[str]], tuple[NetworkPolicy, ...]] | None = None
     """The network policies that it needs beyond the documented ones, on a stack with these pods."""
-
-    store: Store | None = None
-    """How it is recognised, drilled and built for anybody's manifests."""
-    official: ImageRecipe | None = None
-    """For a kind without a ``store``: how its build is laid out like the official image."""
 
     on_kubernetes: Literal["", "overlay", "beside"] = ""
     """Whether the rendered overlay has it, or sim deploys it beside the overlay. Otherwise a cluster lacks it."""

@@ -1,4 +1,4 @@
-"""The table of the kinds of servers, and what is asked of all of them. Importing it loads no driver."""
+"""The table of the kinds of servers that a topology can have. Importing it loads no driver."""
 
 from __future__ import annotations
 
@@ -8,24 +8,18 @@ from sim.servers.acme_server.kind import ACME_SERVER
 from sim.servers.alert_sink.kind import ALERT_SINK
 from sim.servers.alertmanager.kind import ALERTMANAGER
 from sim.servers.certificate_monitor.kind import CERTIFICATE_MONITOR
-from sim.servers.discovered.store import Store
-from sim.servers.discovered.undrilled import UNDRILLED
 from sim.servers.exporters.kind import MYSQL_EXPORTER, NODE_EXPORTER
 from sim.servers.fail2ban.kind import FAIL2BAN
 from sim.servers.gateway.kind import GATEWAY
 from sim.servers.jaeger.kind import JAEGER
-from sim.servers.kafka import store as kafka
 from sim.servers.kind import Kind
 from sim.servers.kube_state_metrics.kind import KUBE_STATE_METRICS
 from sim.servers.log_agent.kind import LOG_AGENT
-from sim.servers.mariadb import store as mariadb
-from sim.servers.mongodb import store as mongodb
 from sim.servers.mysql.kind import MYSQL
 from sim.servers.mysql_cluster.kind import MYSQL_CLUSTER
 from sim.servers.mysql_router.kind import MYSQL_ROUTER
 from sim.servers.object_store.kind import OBJECT_STORE
 from sim.servers.object_store_cluster.kind import OBJECT_STORE_CLUSTER
-from sim.servers.postgresql import store as postgresql
 from sim.servers.prometheus.kind import PROMETHEUS
 from sim.servers.rabbitmq.kind import RABBITMQ
 from sim.servers.redis.kind import REDIS
@@ -37,7 +31,7 @@ from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import Plan, ServerKind, ServerSpec
 from sim.topology.policy.objects import NetworkPolicy
 
-_TABLE: tuple[Kind | Store, ...] = (
+_TABLE = (
     RABBITMQ,
     MYSQL,
     OBJECT_STORE,
@@ -61,22 +55,11 @@ _TABLE: tuple[Kind | Store, ...] = (
     MYSQL_CLUSTER,
     MYSQL_ROUTER,
     OBJECT_STORE_CLUSTER,
-    mariadb.STORE,
-    postgresql.STORE,
-    mongodb.STORE,
-    kafka.STORE,
-    *UNDRILLED,
 )
-"""A row that is only a store is found in users' manifests, and is no part of the documented platform."""
-
-KINDS: Mapping[ServerKind, Kind] = {row.name: row for row in _TABLE if isinstance(row, Kind)}
+KINDS: Mapping[ServerKind, Kind] = {kind.name: kind for kind in _TABLE}
 """In the order in which pods get their addresses."""
-STORES: Mapping[str, Store] = {
-    store.name: store for store in (row.store if isinstance(row, Kind) else row for row in _TABLE) if store
-}
-SUPPLIED_KINDS = sorted(name for name, store in STORES.items() if store.managed)
-OPERANDS = {each.operand.kind: each.operand for each in STORES.values() if each.operand}
 
+POD_OF_SIDECAR = {kind.name: kind.sidecar_of for kind in _TABLE if kind.sidecar_of}
 TRACED_KINDS = frozenset(kind for kind, row in KINDS.items() if row.logs_requests)
 TRACE_STORES = frozenset(kind for kind, row in KINDS.items() if row.stores_traces)
 OWN_SOFTWARE: Mapping[str, str] = {

@@ -9,22 +9,18 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.answers import Answer
 from sim.servers.endpoint import Endpoint, Exec, PortLookup, Probe
 from sim.servers.kind import ExecReadiness, HttpReadiness
 from sim.servers.kinds import KINDS
+from sim.servers.listening import NO_GREETING, why_not_listening
 from sim.servers.live import live_of
 from sim.servers.web import http_get
 from sim.topology.plan.model import ReadinessCheck, ServerSpec
 
-NO_GREETING = "no greeting yet"
-"""The reason for a server that accepts a connection and stays silent: it is starting, or only short of CPU time."""
-
 _GREETING_TIMEOUT_S = 0.2
-_STAYS_OPEN_S = 1.0
 HTTP_TIMEOUT_S = 2.0
 HTTP_HELLO = b"GET / HTTP/1.0\r\n\r\n"
 
@@ -64,17 +60,6 @@ def _own_probe(server: str, check: ReadinessCheck, endpoint: PortLookup, execute
     if check.path:
         return answers
     return lambda: why_not_listening(endpoint(check.port)) if check.port else None
-
-
-def why_not_listening(endpoint: Endpoint) -> str | None:
-    """A published port always accepts a connection, and closes it at once when nothing listens behind it."""
-    try:
-        with socket.create_connection((endpoint.host, endpoint.port), timeout=_STAYS_OPEN_S) as line:
-            with suppress(TimeoutError):
-                return None if line.recv(1) else "nothing listens on its port"
-            return None
-    except OSError as error:
-        return (error.strerror or str(error)).lower()
 
 
 def _http_probe(readiness: HttpReadiness, endpoint: PortLookup) -> Probe:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 _LISTED_NAMES = 4
 
@@ -33,3 +33,6 @@ def some(names: Sequence[str], most: int = 3) -> str:
 
 def _first_of(names: Sequence[str], most: int) -> str:
     return f"{', '.join(names[:most])} and {len(names) - most} more"
+
+
+Say = Callable[[str], None]

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Self
 from sim.errors import BadInput, RigError
 
 if TYPE_CHECKING:
-    from sim.backends.containers.stack import LiveStack
+    from sim.backends.containers.live_stack import LiveStack
     from sim.testing.link import Link
     from sim.topology.model import Topology
 

@@ -14,7 +14,6 @@ from sim.backends.containers.data import freshness
 from sim.backends.containers.inventory import meant_manifests
 from sim.backends.containers.saved import checkpoints, state
 from sim.backends.containers.saved.checkpoints import FIRST_START, SET_ASIDE
-from sim.backends.preparing import Say
 from sim.errors import BadInput, RigError, SimError
 from sim.manifest_stack.checkpoints.members import beyond_checkpoints
 from sim.manifest_stack.checkpoints.resetting import heal
@@ -25,6 +24,7 @@ from sim.manifest_stack.starting import started_stack
 from sim.manifest_stack.workloads import Workloads
 from sim.manifests.read.charts import DEFAULT_RELEASE
 from sim.support.settings.project import Project, find_project
+from sim.support.wording import Say
 from sim.testing import NO_RESET, QUICK, RESTART
 from sim.testing.manifest_resets import Resets, require_ready, restarting
 from sim.testing.platform import Platform, Service

@@ -9,10 +9,10 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TextIO
 
-from sim.backends.preparing import Say
 from sim.errors import RigError, SimError
 from sim.support.redaction import GATE
 from sim.support.settings.project import find_project, other_manifests
+from sim.support.wording import Say
 from sim.testing import QUICK, shared
 from sim.testing.faults import ActiveFault
 from sim.testing.keeper import OwnManifests, Request
@@ -24,7 +24,7 @@ from sim.testing.starting import open_platform, started
 from sim.topology.plan.model import ServerKind
 
 if TYPE_CHECKING:
-    from sim.backends.containers.stack import LiveStack
+    from sim.backends.containers.live_stack import LiveStack
 
 _Stack = tuple[str, tuple[str, ...]]
 """Its name and its servers."""

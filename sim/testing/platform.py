@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from sim.errors import BadInput
 from sim.services.contract.queues import events_queue, requests_queue
@@ -21,8 +21,9 @@ from sim.testing.faults import Faults, LinkedFaults
 from sim.testing.link import Link, outside_of_tests
 
 if TYPE_CHECKING:
-    from sim.backends.containers.stack import LiveStack
-    from sim.backends.preparing import Say
+    from sim.backends.containers.live_stack import LiveStack
+    from sim.backends.containers.stack import DocumentedStack
+    from sim.support.wording import Say
     from sim.topology.plan.model import Plan, ServerKind
 
 NO_RESTART = "A reset with a restart is for your own manifests: sim_manifests, --sim-stack or manifests=."
@@ -189,12 +190,13 @@ class Platform:
     def _adopt(self, baseline: str) -> None:
         from sim.testing.resetting import adopt_contents
 
-        adopt_contents(self._stack, baseline)
+        adopt_contents(cast("DocumentedStack", self._stack), baseline)
 
     @functools.cached_property
     def _whole_plan(self) -> Plan:
         """With the services that this stack leaves to the user."""
-        from sim.backends.preparing import StackOptions, TopologyFile, planner
+        from sim.backends.preparing import StackOptions, planner
+        from sim.topology.load import TopologyFile
 
         wanted = StackOptions(environment=self._stack.plan.environment, one_broker_node=self._has_one_node)
         return planner(TopologyFile(self._stack.saved.topology, self._topology), wanted, {})(self._stack.plan.subnet)

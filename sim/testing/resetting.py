@@ -13,11 +13,11 @@ from functools import partial
 
 from sim.backends.containers.data import freshness
 from sim.backends.containers.data.configured import ConfiguredServer
-from sim.backends.containers.inventory import has_stopped_balancer, is_stopped
 from sim.backends.containers.lifecycle import record_baseline
-from sim.backends.containers.resuming import resume
+from sim.backends.containers.live_stack import LiveStack
+from sim.backends.containers.resuming import has_stopped_parts, resume
 from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.backends.containers.startup import NoProgress
 from sim.errors import Refused, RigError, SimError, Unreachable
 from sim.servers.data_parts import Part, RecordedContents
@@ -29,7 +29,7 @@ _RELEASED_S = 10.0
 _RELEASED_POLL_S = 0.01
 
 
-def adopt_contents(stack: LiveStack, baseline: str) -> None:
+def adopt_contents(stack: DocumentedStack, baseline: str) -> None:
     """Make what a migration has left the state that resets to ``baseline`` restore.
 
     A reset follows, so that the first test finds the same as all others: queues and the cache are empty.
@@ -80,9 +80,10 @@ def reset_contents(stack: LiveStack, baseline: str = "", deadline_s: float = _DE
 
 def _heal(stack: LiveStack) -> None:
     """Needed after a test process was killed, which leaves its faults active, and after the engine's restart."""
-    if is_stopped(stack.engine.client, stack.id) or has_stopped_balancer(stack.engine.client, stack.id):
-        resume(stack, lambda _servers: nullcontext(NoProgress()))
-    stack.engine.forget_pods()  # another test process may have resumed it
+    if isinstance(stack, DocumentedStack):
+        if has_stopped_parts(stack):
+            resume(stack, lambda _servers: nullcontext(NoProgress()))
+        stack.engine.forget_pods()  # another test process may have resumed it
     active_faults.heal(stack.id, stack.engine, lambda _: True)
     for server, state in stack.engine.states().items():
         if state == "paused":

@@ -9,8 +9,10 @@ from pathlib import Path
 
 from sim.backends.containers.engine import connect
 from sim.backends.containers.saved import cluster_state
-from sim.backends.preparing import Say, StackOptions, check_names, prepare, read_topology_file
+from sim.backends.preparing import StackOptions, check_names, prepare
+from sim.support.wording import Say
 from sim.testing.platform import Platform
+from sim.topology.load import read_topology_file
 
 
 @contextmanager

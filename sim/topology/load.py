@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Callable
+from dataclasses import dataclass
 from functools import lru_cache
 from importlib import resources
 from pathlib import Path
@@ -172,3 +174,24 @@ def describe_same_servers(text: str, other: str) -> bool:
         return text == other or without_prose(text) == without_prose(other)
     except BadInput:
         return False
+
+
+@dataclass(frozen=True, slots=True)
+class TopologyFile:
+    """A topology as read: its text is saved with the stack and with every run."""
+
+    text: str
+    topology: Topology
+
+
+def read_topology_file(path: Path | None, say: Callable[[str], None] | None = None) -> TopologyFile:
+    """Read and validate a topology. Raises BadInput before anything else happens.
+
+    ``say`` receives warnings about entries that are probably mistakes.
+    """
+    text, source = topology_text(path), str(path) if path else "the packaged topology"
+    topology = parse_topology(text, source)
+    if say is not None:
+        for remark in topology_remarks(topology, text, source):
+            say(remark)
+    return TopologyFile(*self_contained(text, topology, path))

@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from decimal import Decimal
 from functools import lru_cache
+from typing import Any
 
 import yaml
 from yaml import events
@@ -390,3 +391,13 @@ def _syntax_problem(error: yaml.MarkedYAMLError, text: str) -> Problem:
         return Problem(mark, (), f"a space that is not an ordinary one (U+{ord(odd[1]):04X}): retype it")
     reason = ", ".join(part for part in (error.problem, error.context) if part)
     return Problem(mark, (), f"not valid YAML: {shown(reason, quoted=False, width=_REASON_WIDTH)}")
+
+
+# Without libyaml, writing these files is most of the time that a plan takes.
+_DUMPER: type[yaml.SafeDumper | yaml.CSafeDumper] = getattr(yaml, "CSafeDumper", yaml.SafeDumper)
+
+
+def dump_yaml(document: Any) -> str:
+    """A YAML configuration file with its keys in the given order."""
+    text: str = yaml.dump(document, Dumper=_DUMPER, sort_keys=False, width=120)
+    return text

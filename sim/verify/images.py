@@ -20,7 +20,7 @@ from sim.manifests.first_topology.part import Part
 from sim.manifests.read.placeholders import MADE_UP
 from sim.manifests.read.repository import Repository
 from sim.servers.discovered.container import Container, parse_image
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.support.settings.image_build import Build
 from sim.support.settings.syncs import Sync
 from sim.topology.validation.problems import near, suggest

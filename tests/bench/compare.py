@@ -20,15 +20,14 @@ from sim.scenarios.throughput.requests import requests_of
 
 from sim.backends.containers import labels
 from sim.backends.containers.development.builds import renew, with_plan
-from sim.backends.containers.stack import LiveStack, open_stack
-from sim.backends.preparing import TopologyFile
+from sim.backends.containers.stack import DocumentedStack, open_stack
 from sim.checks.comparison.judgement import USUAL_REPEATS, compare
 from sim.checks.comparison.model import Call, Comparison, Question
 from sim.checks.comparison.runs import read_build
 from sim.clock import SystemClock
 from sim.run.execution import Run
 from sim.run.interleaved_runs import AFTER, BEFORE, BuildUnderTest, run_interleaved
-from sim.topology.load import parse_topology
+from sim.topology.load import TopologyFile, parse_topology
 from tests.bench.measuring import STACK, Figure, keep, sim
 
 SERVICE = "products-service"
@@ -74,7 +73,7 @@ def measure(client: docker.DockerClient, rounds: int, reports: Path) -> None:
     keep("Compare", figures, raw, reports)
 
 
-def compared(stack: LiveStack, kind: str, *, seed: int, repeats: int, worse: float = WORSE) -> Comparison:
+def compared(stack: DocumentedStack, kind: str, *, seed: int, repeats: int, worse: float = WORSE) -> Comparison:
     """One comparison of the service as it is with itself, or with a build that is ``worse`` by that factor."""
     if kind == KINDS[0]:
         return in_turns(stack, stack.plan.server(SERVICE).image.reference, seed, repeats)
@@ -88,7 +87,7 @@ def compared(stack: LiveStack, kind: str, *, seed: int, repeats: int, worse: flo
         return in_turns(stack, image, seed, repeats)
 
 
-def _usual(stack: LiveStack, seed: int) -> Mapping[str, float]:
+def _usual(stack: DocumentedStack, seed: int) -> Mapping[str, float]:
     """What one turn of the build as it is measures."""
     place = Path(tempfile.mkdtemp())
     try:
@@ -100,7 +99,7 @@ def _usual(stack: LiveStack, seed: int) -> Mapping[str, float]:
 
 
 @contextmanager
-def variant(stack: LiveStack, more: str) -> Iterator[str]:
+def variant(stack: DocumentedStack, more: str) -> Iterator[str]:
     """An image of the service whose handlers do ``more`` (Python) before they answer."""
     client, base = stack.engine.client, stack.plan.server(SERVICE).image.reference
     recipe = _RECIPE.format(base=base, label=labels.STACK, stack=stack.id, handler=_HANDLER, more=more)
@@ -112,7 +111,7 @@ def variant(stack: LiveStack, more: str) -> Iterator[str]:
         client.images.remove(tag, force=True)
 
 
-def in_turns(stack: LiveStack, image: str, seed: int, repeats: int) -> Comparison:
+def in_turns(stack: DocumentedStack, image: str, seed: int, repeats: int) -> Comparison:
     """The service as it is and as ``image``; afterwards it runs as it is."""
     plan = stack.plan
     servers = [replace(s, image=replace(s.image, reference=image)) if s.app == SERVICE else s for s in plan.servers]
@@ -130,7 +129,7 @@ def in_turns(stack: LiveStack, image: str, seed: int, repeats: int) -> Compariso
         shutil.rmtree(place)
 
 
-def _run(stack: LiveStack, place: Path, seed: int) -> Run:
+def _run(stack: DocumentedStack, place: Path, seed: int) -> Run:
     text = stack.saved.topology
     return Run(
         document=TopologyFile(text, parse_topology(text, "the stack's topology")),

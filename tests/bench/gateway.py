@@ -23,7 +23,7 @@ from pathlib import Path
 
 import docker
 
-from sim.backends.containers.stack import LiveStack, open_stack
+from sim.backends.containers.stack import DocumentedStack, open_stack
 from sim.servers.rabbitmq.administration.management import Management
 from sim.servers.rabbitmq.names import server_name
 from tests.bench.http_load import Target, http_rate
@@ -87,7 +87,7 @@ def _costs(figures: Mapping[str, float], side: str) -> list[float]:
     return [value for name, value in figures.items() if name.startswith(f"{side}: ")]
 
 
-def _rounds(stack: LiveStack, rounds: int) -> Sequence[dict[str, float]]:
+def _rounds(stack: DocumentedStack, rounds: int) -> Sequence[dict[str, float]]:
     places, gateway = _places(stack), stack.plan.of_kind("gateway")[0]
     declare_echo(stack.servers.broker(), places.leader)
     results = []
@@ -127,7 +127,7 @@ def _measured(name: str, side: _Side, figures: dict[str, float]) -> None:
     figures |= {f"{name}: {part}": cpu_s / (rate * _ROUND_S) for part, cpu_s in spent.items()}
 
 
-def _places(stack: LiveStack) -> _Places:
+def _places(stack: DocumentedStack) -> _Places:
     facts = stack.plan.of_kind("rabbitmq")[0].facts
     names = tuple(node.name for node in stack.plan.of_kind("rabbitmq"))
     administrator = facts["admin_user"], stack.secrets[facts["admin_password_secret"]]
@@ -141,14 +141,14 @@ def _places(stack: LiveStack) -> _Places:
     return _Places(connected[gateway], connected[service], leader)
 
 
-def _broker(stack: LiveStack, name: str) -> Broker:
+def _broker(stack: DocumentedStack, name: str) -> Broker:
     node = next(node for node in stack.plan.of_kind("rabbitmq") if node.name == name)
     facts = node.facts
     secret = stack.secrets[facts["password_secret"]]
     return Broker(node.address, node.port("amqp").number, facts["vhost"], facts["user"], secret)
 
 
-def _broker_cpu_s(stack: LiveStack) -> dict[str, float]:
+def _broker_cpu_s(stack: DocumentedStack) -> dict[str, float]:
     nodes = stack.plan.of_kind("rabbitmq")
     return {"broker": sum(stack.control.usage(node.name).cpu_s for node in nodes)}
 

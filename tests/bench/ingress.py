@@ -14,10 +14,11 @@ from typing import Final
 
 import docker
 
-from sim.backends.containers.stack import LiveStack, open_stack
-from sim.backends.preparing import complete_plan, read_topology_file
+from sim.backends.containers.stack import DocumentedStack, open_stack
+from sim.backends.preparing import complete_plan
 from sim.checks.statistics.percentiles import percentile
 from sim.servers.traefik.certificate import authority_of
+from sim.topology.load import read_topology_file
 from tests.bench.http_load import Ingress, Target, http_latencies, http_rate
 from tests.bench.measuring import STACK, Figure, keep, sim, timed, usages
 
@@ -84,13 +85,13 @@ def _up_s(*words: str) -> float:
     return timed(lambda: sim("up", "--stack", STACK, "--limits", "none", *words)).wall_s
 
 
-def _memory_mib(client: docker.DockerClient, stack: LiveStack) -> float:
+def _memory_mib(client: docker.DockerClient, stack: DocumentedStack) -> float:
     """Their pause containers included, whose names contain the server's."""
     names = [server.name for kind in _KINDS for server in stack.plan.of_kind(kind)]
     return sum(one.memory_bytes for one in usages(client) if any(name in one.server for name in names)) / 2**20
 
 
-def _targets(stack: LiveStack) -> Mapping[str, Target]:
+def _targets(stack: DocumentedStack) -> Mapping[str, Target]:
     gateway, (traefik,) = stack.plan.of_kind("gateway")[0], stack.plan.of_kind("traefik")
     context = ssl.create_default_context(cadata=authority_of(stack.secrets[traefik.facts["certificate_secret"]]))
     ingress = Ingress(traefik.facts["host"], context)
@@ -100,7 +101,7 @@ def _targets(stack: LiveStack) -> Mapping[str, Target]:
     }
 
 
-def _turns(stack: LiveStack) -> list[Turn]:
+def _turns(stack: DocumentedStack) -> list[Turn]:
     targets, each = _targets(stack), _CONNECTIONS // _UNDER_WAY
     for target in targets.values():
         http_rate(target, _UNDER_WAY, _WARM_UP_S, each)

@@ -11,7 +11,7 @@ from pathlib import Path
 import docker
 
 from sim.actions.load.publishing import PublishSpec, pipelining
-from sim.backends.containers.stack import LiveStack, open_stack
+from sim.backends.containers.stack import DocumentedStack, open_stack
 from sim.clock import SystemClock
 from sim.history import History, Outcome
 from sim.scenario import ScenarioContext
@@ -69,7 +69,7 @@ def measure(client: docker.DockerClient, rounds: int, reports: Path) -> None:
     keep("Ledgers", figures, raw, reports)
 
 
-def _pair(stack: LiveStack) -> dict[str, _Side]:
+def _pair(stack: DocumentedStack) -> dict[str, _Side]:
     sides = {_LEDGERED: _ledgered, _BARE: _bare}
     found = {side: _Side() for side in sides}
     for side in _ORDER:
@@ -81,7 +81,7 @@ def _pair(stack: LiveStack) -> dict[str, _Side]:
     return found
 
 
-def _ledgered(stack: LiveStack) -> tuple[int, float, float]:
+def _ledgered(stack: DocumentedStack) -> tuple[int, float, float]:
     clock = SystemClock()
     with tempfile.TemporaryDirectory() as folder:
         history = History(Path(folder) / "history.jsonl")
@@ -106,7 +106,7 @@ def _ledgered(stack: LiveStack) -> tuple[int, float, float]:
         return sum(o.outcome is Outcome.OK for o in history), wall_s, cpu_s
 
 
-def _bare(stack: LiveStack) -> tuple[int, float, float]:
+def _bare(stack: DocumentedStack) -> tuple[int, float, float]:
     """The same pipeline and window, nothing kept but a count."""
     pipeline = stack.servers.broker().pipeline(1)
     letters = PublishSpec("publish", _QUEUE, "m", _FASTEST_PER_S)

@@ -11,7 +11,7 @@ from typing import Any
 import docker
 from sim.scenarios.isolation.checks.edge_selections import UNDOCUMENTED_PORT, every_edge, node_edges
 
-from sim.backends.containers.stack import LiveStack, open_stack
+from sim.backends.containers.stack import DocumentedStack, open_stack
 from sim.backends.probing.model import Listener, Question, Reach
 from sim.backends.probing.network import PodNetwork
 from sim.topology.load import parse_topology
@@ -51,7 +51,7 @@ def measure(client: docker.DockerClient, rounds: int, reports: Path) -> None:
     keep("Network", figures, {"matrix": matrix, "applied_s": applied_s, "latency": latency}, reports)
 
 
-def _matrix(stack: LiveStack, network: PodNetwork) -> dict[str, float]:
+def _matrix(stack: DocumentedStack, network: PodNetwork) -> dict[str, float]:
     edges = every_edge(network.cluster, parse_topology(stack.saved.topology, "the stack's topology"))
     asked = [*node_edges(edges), *edges]
     receivers = [Listener(pod, Protocol.UDP, UNDOCUMENTED_PORT) for pod in dict.fromkeys(e.target for e in edges)]
@@ -72,7 +72,7 @@ def _enforced(network: PodNetwork) -> float:
     return time.monotonic() - began_s
 
 
-def _latencies(stack: LiveStack, network: PodNetwork, rounds: int) -> dict[str, list[dict[str, float]]]:
+def _latencies(stack: DocumentedStack, network: PodNetwork, rounds: int) -> dict[str, list[dict[str, float]]]:
     """As many with as without, in turn, and each of them first as often as the other."""
     gateway = stack.plan.of_kind("gateway")[0]
     target = Target(gateway.address, gateway.port("http").number, _PING)

@@ -10,8 +10,9 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from sim.backends.preparing import StackOptions, planner, read_topology_file
+from sim.backends.preparing import StackOptions, planner
 from sim.manifests.render.documented import documented_images
+from sim.topology.load import read_topology_file
 from sim.topology.plan.cluster import cluster_of
 from sim.topology.policy.matching import resolve
 from sim.topology.policy.nftables import render_ruleset

@@ -12,7 +12,7 @@ from typing import Any
 import docker
 
 from sim.backends.containers.labels import container_name
-from sim.backends.containers.stack import LiveStack, open_stack
+from sim.backends.containers.stack import DocumentedStack, open_stack
 from tests.bench.http_load import Target, http_latencies, http_rate
 from tests.bench.measuring import STACK, Figure, keep, sim, usages
 from tests.bench.peers.bare_amqp import Broker, bare_rate, declare_echo, echoing
@@ -56,7 +56,7 @@ def measure(client: docker.DockerClient, rounds: int, reports: Path) -> None:
     keep("Services", figures, raw, reports)
 
 
-def _start_costs(client: docker.DockerClient, stack: LiveStack) -> dict[str, Any]:
+def _start_costs(client: docker.DockerClient, stack: DocumentedStack) -> dict[str, Any]:
     ours = {s.name for s in stack.plan.servers if s.kind in {"gateway", "service"}}
     ready_s = {span.server: span.ready_s for span in stack.spans}
     last_server_s = max(at for name, at in ready_s.items() if name not in ours)
@@ -76,7 +76,7 @@ def _idle_cores(client: docker.DockerClient) -> Mapping[str, float]:
     return {u.server: (u.cpu_s - before.get(u.server, 0.0)) / seconds for u in after}
 
 
-def _echo_rounds(stack: LiveStack, rounds: int) -> Sequence[dict[str, float]]:
+def _echo_rounds(stack: DocumentedStack, rounds: int) -> Sequence[dict[str, float]]:
     node = stack.plan.of_kind("rabbitmq")[0]
     gateway = stack.plan.of_kind("gateway")[0]
     broker = Broker(

@@ -16,7 +16,7 @@ from typing import Final
 
 import docker
 
-from sim.backends.containers.stack import LiveStack, open_stack
+from sim.backends.containers.stack import DocumentedStack, open_stack
 from sim.servers.kinds import KINDS
 from sim.support.waiting import wait_until
 from tests.bench.http_load import Target, http_rate
@@ -77,11 +77,11 @@ def measure(client: docker.DockerClient, rounds: int, reports: Path) -> None:
     keep("Tracing", figures, raw, reports)
 
 
-def _with(stack: LiveStack) -> Mapping[str, float]:
+def _with(stack: DocumentedStack) -> Mapping[str, float]:
     return _turn(stack, _AS_USUAL, finish=lambda: _delay_s(stack, _has_lines, sampled=False))
 
 
-def _without(stack: LiveStack) -> Mapping[str, float]:
+def _without(stack: DocumentedStack) -> Mapping[str, float]:
     stack.control.pause(_agent(stack))
     try:
         turn = _turn(stack, _UNTRACED, finish=lambda: None)
@@ -91,7 +91,7 @@ def _without(stack: LiveStack) -> Mapping[str, float]:
     return turn
 
 
-def _turn(stack: LiveStack, header: str, finish: Callable[[], object]) -> Mapping[str, float]:
+def _turn(stack: DocumentedStack, header: str, finish: Callable[[], object]) -> Mapping[str, float]:
     gateway = stack.plan.of_kind("gateway")[0]
     target = Target(gateway.address, gateway.port("http").number, _PATH, header)
     before_s, began_s = _cpu_s(stack), time.monotonic()
@@ -103,7 +103,9 @@ def _turn(stack: LiveStack, header: str, finish: Callable[[], object]) -> Mappin
     return {"rate": rate, "refused": refused, "cpu_s": cpu_s / requests}
 
 
-def _delay_s(stack: LiveStack, found: Callable[[LiveStack, str, float], bool], *, sampled: bool = True) -> float:
+def _delay_s(
+    stack: DocumentedStack, found: Callable[[DocumentedStack, str, float], bool], *, sampled: bool = True
+) -> float:
     """Send one request; returns the time from its response until ``found(stack, trace id, Unix time of sending)``."""
     trace_id, sent_s = secrets.token_hex(16), time.time()
     headers = {"traceparent": f"00-{trace_id}-{'1' * 16}-{int(sampled):02}"}
@@ -117,25 +119,25 @@ def _delay_s(stack: LiveStack, found: Callable[[LiveStack, str, float], bool], *
     )
 
 
-def _has_spans(stack: LiveStack, trace_id: str, _sent_s: float) -> bool:
+def _has_spans(stack: DocumentedStack, trace_id: str, _sent_s: float) -> bool:
     trace = stack.servers.client(stack.plan.of_kind("jaeger")[0].name).trace(trace_id)
     return trace is not None and len(trace.services) > 1
 
 
-def _has_lines(stack: LiveStack, trace_id: str, sent_s: float) -> bool:
+def _has_lines(stack: DocumentedStack, trace_id: str, sent_s: float) -> bool:
     apps = (stack.plan.of_kind("gateway")[0].app, "products-service")
     entries = stack.servers.client(_agent(stack)).entries(apps, since_s=sent_s)
     return {entry.app for entry in entries if entry.trace_id == trace_id} == set(apps)
 
 
-def _agent(stack: LiveStack) -> str:
+def _agent(stack: DocumentedStack) -> str:
     return stack.plan.of_kind("log-agent")[0].name
 
 
-def _memory_mib(stack: LiveStack, kinds: Iterable[str]) -> float:
+def _memory_mib(stack: DocumentedStack, kinds: Iterable[str]) -> float:
     servers = (server for kind in kinds for server in stack.plan.of_kind(kind))
     return sum(stack.control.usage(server.name).memory_bytes for server in servers) / _MIB
 
 
-def _cpu_s(stack: LiveStack, kinds: Container[str] = KINDS) -> float:
+def _cpu_s(stack: DocumentedStack, kinds: Container[str] = KINDS) -> float:
     return sum(stack.control.usage(server.name).cpu_s for server in stack.plan.servers if server.kind in kinds)

@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.clock import SystemClock
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
@@ -30,7 +30,7 @@ class Still:
         return (self.least_s + self.most_s) / 2
 
 
-def freeze(stack: LiveStack, servers: Sequence[str], seconds: float) -> Still:
+def freeze(stack: DocumentedStack, servers: Sequence[str], seconds: float) -> Still:
     """SIGSTOP to all of them, SIGCONT after ``seconds``; the rig's own machine must be the engine's."""
     found = _processes([stack.control.state(server).pid for server in servers])
     began_s = time.monotonic()
@@ -45,7 +45,7 @@ def freeze(stack: LiveStack, servers: Sequence[str], seconds: float) -> Still:
     return Still(began_s, mended_s, least_s=mended_s - stopped_s, most_s=ended_s - began_s)
 
 
-def freeze_before_it_writes(stack: LiveStack, server: str, work: Callable[[], object]) -> None:
+def freeze_before_it_writes(stack: DocumentedStack, server: str, work: Callable[[], object]) -> None:
     """Leave the server stopped after ``work``, with nothing written to any file since that began.
 
     If it did write, it goes on and ``work`` is done again.

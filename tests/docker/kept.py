@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from sim.backends.containers.engine import connect
-from sim.backends.containers.stack import LiveStack, open_stack
+from sim.backends.containers.stack import DocumentedStack, open_stack
 
 SIM = (sys.executable, "-m", "sim")
 _UP_TIMEOUT_S = 600
@@ -19,7 +19,7 @@ _DOWN_TIMEOUT_S = 300
 
 
 @contextmanager
-def kept_stack(state: Path, name: str, *options: str) -> Iterator[LiveStack]:
+def kept_stack(state: Path, name: str, *options: str) -> Iterator[DocumentedStack]:
     """``sim up`` with these options, with ``state`` as the state folder of this process meanwhile.
 
     The stack is removed when the block ends, and also when the test run is interrupted or killed.

@@ -10,11 +10,11 @@ from sim.scenarios.throughput.capacity_model import capacity_model
 from sim.scenarios.throughput.knee import Ladder
 
 from sim.backends.containers import engine, inventory, stack
+from sim.backends.containers.host_facts import Host
 from sim.backends.containers.saved.calibrations import latest_calibration
 from sim.checks.capacity.calibration import read_calibration
 from sim.cli.performance import calibrating
 from sim.clock import SteppedClock
-from sim.record import Host
 from sim.topology.load import topology_text
 from tests.fake.platform_rehearsal import plan, topology
 from tests.memory.platform import FakePlatform

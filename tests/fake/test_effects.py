@@ -18,13 +18,14 @@ from sim.backends.interface import FoundStack
 from sim.backends.kubernetes.shared.backend import NamedContext
 from sim.backends.kubernetes.shared.capabilities import LACKS
 from sim.backends.kubernetes.shared.limits import Limits
-from sim.backends.preparing import StackOptions, read_topology_file
+from sim.backends.preparing import StackOptions
 from sim.checks.operations import MUTANT
 from sim.run.placement import assign, places_for
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS
 from sim.servers.object_store.policies import allowing
 from sim.servers.rabbitmq.permission_probes import Patterns
+from sim.topology.load import read_topology_file
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import run
 from tests.fake.isolation.isolation_data_helpers import state_of

@@ -7,9 +7,11 @@ from contextlib import contextmanager
 
 from sim.backends.capabilities import Capability
 from sim.backends.interface import NO_CLUSTER, Backend, NewStack, ShowStartup, StackRequest
-from sim.backends.preparing import Say, StackOptions, TopologyFile, check_names
+from sim.backends.preparing import StackOptions, check_names
 from sim.backends.table import BACKENDS
 from sim.clock import Clock, ScaledClock, SteppedClock
+from sim.support.wording import Say
+from sim.topology.load import TopologyFile
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan
 from tests.memory.control import NO_IMAGES

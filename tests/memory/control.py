@@ -8,7 +8,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import NoReturn
 
-from sim.backends.control import ContainerManifest, HostLoad, Limits, OneOffResult, ServerState, Usage
+from sim.backends.containers.host_facts import HostLoad
+from sim.backends.control import ContainerManifest, Limits, OneOffResult, ServerState, Usage
 from sim.backends.undo import ActiveFault
 from sim.errors import RigError
 from sim.servers.protocol import Servers

@@ -10,10 +10,9 @@ from sim.backends.probing.calls import Called, Series, Target
 from sim.backends.probing.model import NO_GREETING, NODE, Answer, Edge, Listener, Question, Reach
 from sim.errors import RigError
 from sim.topology.plan.cluster import DNS_POD
-from sim.topology.plan.policies import one_way
 from sim.topology.policy.counters import Counters, Tally
 from sim.topology.policy.nftables import Established
-from sim.topology.policy.objects import Cluster, Direction, Protocol, RuleRef
+from sim.topology.policy.objects import Cluster, Direction, Protocol, RuleRef, one_way
 from sim.topology.policy.verdict import ConnectionResult, Oracle, oracle_of
 from tests.memory.calls import Call, unanswered
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from sim.backends.containers.host import describe_without_engine
-from sim.record import Host, ServerRow, StartupSpan
+from sim.backends.containers.host_facts import Host
+from sim.backends.server_rows import ServerRow, StartupSpan
 from sim.topology.plan.model import Plan, ServerSpec
 from tests.memory.servers.processes import FakeProcesses
 

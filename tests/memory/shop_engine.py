@@ -11,9 +11,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from sim.actions.load.arrivals import Arrivals, Slot
-from sim.actions.load.journeys import JourneyRequest
 from sim.actions.load.open_loop import Segment
 from sim.actions.load.people import People, client_address
+from sim.actions.load.request import JourneyRequest
 from sim.actions.load.samples import ABANDONED, LoadReport, Sample, merge_reports, summarise
 from sim.actions.load.timed_actions import TimedAction, interleaved
 from sim.clock import Clock

@@ -7,7 +7,8 @@ import tarfile
 from collections.abc import Mapping
 from pathlib import Path
 
-from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE
+from sim.record import RECORD_FILE
+from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.verify.report.formats.document import JSON_FILE
 from sim.verify.saved.folder import EVIDENCE_FILE
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.preparing import StackOptions, planner, read_topology_file
+from sim.backends.preparing import StackOptions, planner
 from sim.manifests.render.compose import project_subnet, render_compose
 from sim.manifests.render.contract_page import render_contract
 from sim.manifests.render.documented import documented_images
@@ -14,6 +14,7 @@ from sim.services.contract.environment import EVERY_SERVICE
 from sim.services.contract.events import EVENTS
 from sim.services.contract.queues import service_queues
 from sim.services.contract.signals import SERVICE_SIGNALS
+from sim.topology.load import read_topology_file
 from tests.manual.pages import generated_pages
 from tests.manual.thresholds.filling import REFERENCE, filled
 from tests.manual.thresholds.phrases import PHRASES

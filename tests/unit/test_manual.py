@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 
 from sim.cli.docs import pages
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.verify.drills.table import DRILLS
 
 _ROOT = Path(__file__).resolve().parents[2]

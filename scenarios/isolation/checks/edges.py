@@ -18,8 +18,8 @@ from sim.servers.kinds import added_policies
 from sim.servers.object_store.plan import metrics_endpoint
 from sim.topology.model import Topology
 from sim.topology.names import server_names
-from sim.topology.plan.policies import documented_policies, one_way
-from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol
+from sim.topology.plan.policies import documented_policies
+from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol, one_way
 from sim.topology.policy.verdict import ConnectionResult, oracle_of
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Verdict, failed, passed, unknown

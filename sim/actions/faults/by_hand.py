@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import random
 
-from sim.backends.stack_under_test import StackUnderTest
+from sim.backends.containers.live_stack import LiveStack
 from sim.clock import Clock
 from sim.history import History
 from sim.scenario import ScenarioContext
 from sim.topology.model import Topology
 
 
-def context_on(
-    stack: StackUnderTest, topology: Topology, clock: Clock, history: History | None = None
-) -> ScenarioContext:
+def context_on(stack: LiveStack, topology: Topology, clock: Clock, history: History | None = None) -> ScenarioContext:
     return ScenarioContext(
         scenario="by-hand",
         topology=topology,

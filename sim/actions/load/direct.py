@@ -14,8 +14,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from sim.actions.load.child_process import raise_priority
-from sim.actions.load.journeys import JourneyRequest
 from sim.actions.load.open_loop import Segment, due_times_s
+from sim.actions.load.request import JourneyRequest
 from sim.actions.load.samples import SILENT, LoadReport, Sample, merge_reports, summarise
 from sim.actions.load.timed_actions import TimedAction, interleaved, run_actions
 from sim.clock import Clock

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Any, NamedTuple
 
-from sim.actions.load.journeys import JourneyRequest
+from sim.actions.load.request import JourneyRequest
 from sim.checks.statistics.histogram import Latencies
 
 SILENT = 0

@@ -20,9 +20,9 @@ from locust.contrib.fasthttp import FastHttpUser
 from locust.env import Environment
 
 from sim.actions.load.arrivals import Arrivals, Slot, Visit
-from sim.actions.load.journeys import JourneyRequest
 from sim.actions.load.open_loop import Segment
 from sim.actions.load.people import People, client_address
+from sim.actions.load.request import JourneyRequest
 from sim.actions.load.samples import ABANDONED, SILENT, Sample, summarise
 from sim.actions.load.sending import FAILURES, Sender
 

@@ -9,9 +9,11 @@ from pathlib import Path
 from sim.backends.capabilities import Capability
 from sim.backends.compose.capabilities import LACKS
 from sim.backends.interface import Backend, FoundStack
-from sim.backends.preparing import Say, StackOptions, planner, read_topology_file
+from sim.backends.preparing import StackOptions, planner
 from sim.backends.stack_under_test import StackUnderTest
 from sim.support.redaction import GATE
+from sim.support.wording import Say
+from sim.topology.load import read_topology_file
 from sim.topology.model import Topology
 
 

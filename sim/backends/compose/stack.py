@@ -19,10 +19,11 @@ from sim.backends.containers.container.container_view import ContainerView
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.host import describe
 from sim.backends.containers.host import load as host_load
+from sim.backends.containers.host_facts import Host, HostLoad
 from sim.backends.containers.rows import server_row
-from sim.backends.control import Control, HostLoad, Usage, without
+from sim.backends.control import Control, Usage, without
+from sim.backends.server_rows import ServerRow, StartupSpan
 from sim.errors import RigError, Unreachable
-from sim.record import Host, ServerRow, StartupSpan
 from sim.servers.clients import LiveServers
 from sim.servers.endpoint import Endpoint
 from sim.servers.readiness import ready_probe

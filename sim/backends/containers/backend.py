@@ -12,11 +12,12 @@ from sim.backends.containers.inventory import resolve_stack_id, server_states
 from sim.backends.containers.saved import state
 from sim.backends.interface import NO_CLUSTER, Backend, FoundStack, NewStack, ShowStartup, StackRequest, StackSummary
 from sim.backends.kubernetes.backend import EmptyCluster, Kubernetes
-from sim.backends.preparing import Say, StackOptions, TopologyFile, missing_optional_images, prepare_images, stack_spec
+from sim.backends.preparing import StackOptions, missing_optional_images, prepare_images, stack_spec
 from sim.backends.stack_under_test import StackUnderTest
 from sim.errors import RigError
 from sim.servers.planning.budget import budget
-from sim.topology.load import parse_topology
+from sim.support.wording import Say
+from sim.topology.load import TopologyFile, parse_topology
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan, ServerKind
 from sim.topology.resolved_image import ResolvedImage

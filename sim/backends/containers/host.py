@@ -7,10 +7,9 @@ import platform
 from typing import TYPE_CHECKING, Any
 
 from sim.backends.containers.engine import no_answer
+from sim.backends.containers.host_facts import Host, HostLoad
 from sim.backends.containers.on_host import machine
 from sim.backends.containers.tunnel.sharing import CROSSED, is_tunnelled
-from sim.backends.control import HostLoad
-from sim.record import Host
 
 if TYPE_CHECKING:
     import docker

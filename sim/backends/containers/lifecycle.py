@@ -19,7 +19,7 @@ from sim.backends.containers.owning import watched_ownership
 from sim.backends.containers.pod.pods import PodEngine
 from sim.backends.containers.saved import cluster_state, secrets, state
 from sim.backends.containers.saved.state import StackState
-from sim.backends.containers.stack import LiveStack, pod_settings
+from sim.backends.containers.stack import DocumentedStack, pod_settings
 from sim.backends.containers.startup import Progress, Starter
 from sim.backends.containers.sweeping import sweep
 from sim.backends.containers.tunnel.route import open_route
@@ -50,7 +50,7 @@ class StackSpec:
     enforce_limits: bool = True
     enforce_policies: bool = True
     secrets: Mapping[str, str] | None = None
-    before_start: Callable[[LiveStack], None] | None = None
+    before_start: Callable[[DocumentedStack], None] | None = None
     load_balancer: bool = False
 
     def configuration(self, plan: Plan) -> str:
@@ -67,7 +67,7 @@ class StackSpec:
 @contextmanager
 def start_stack(
     client: docker.DockerClient, spec: StackSpec, progress: Progress, *, keep_on_failure: bool = False
-) -> Iterator[LiveStack]:
+) -> Iterator[DocumentedStack]:
     """Start a stack; on leaving the block, remove it unless ``stack.keep`` was set.
 
     If startup fails, the partial stack is removed, or kept for inspection with ``keep_on_failure``. If this process
@@ -78,7 +78,7 @@ def start_stack(
         raise BadInput(f"Stack {stack_id!r} exists.", next_step=f"sim down --stack {stack_id}, or another name")
     cluster_state.require_no_cluster(stack_id)
     with watched_ownership(client, stack_id) as watchdog:
-        stack: LiveStack | None = None
+        stack: DocumentedStack | None = None
         try:
             stack = _create(client, spec, stack_id)
             if spec.before_start is not None:
@@ -108,7 +108,7 @@ def _with_usable_hint(stack_id: str, *, kept: bool) -> Iterator[None]:
         raise
 
 
-def _create(client: docker.DockerClient, spec: StackSpec, stack_id: str) -> LiveStack:
+def _create(client: docker.DockerClient, spec: StackSpec, stack_id: str) -> DocumentedStack:
     """Create plan, secrets and pod network. Retries with another subnet when a second stack took the same one."""
     for attempt in range(1, _SUBNET_ATTEMPTS + 1):
         plan = spec.plan_on(choose_subnet(client, random.SystemRandom()))
@@ -136,11 +136,11 @@ def _create(client: docker.DockerClient, spec: StackSpec, stack_id: str) -> Live
         if spec.load_balancer:
             saved = replace(saved, plan=start_balancer(client, stack_id, plan))
             state.save(saved)
-        return LiveStack(saved, PodEngine(client, saved.plan, pod_settings(saved)))
+        return DocumentedStack(saved, PodEngine(client, saved.plan, pod_settings(saved)))
     raise AssertionError("unreachable: the last attempt returns or raises")
 
 
-def _start_servers(stack: LiveStack, progress: Progress) -> None:
+def _start_servers(stack: DocumentedStack, progress: Progress) -> None:
     cores = stack.machine().cpus
     starter = Starter(stack.engine, stack.clock, stack.probe, stack.set_up, progress, stack.engine.cancel, cores)
     spans = starter.start_all(stack.plan)
@@ -152,7 +152,7 @@ def _start_servers(stack: LiveStack, progress: Progress) -> None:
     state.save(stack.saved)
 
 
-def record_baseline(stack: LiveStack, baseline: str = "") -> None:
+def record_baseline(stack: DocumentedStack, baseline: str = "") -> None:
     """Record what the servers hold now as the state that a reset restores."""
     # On a busy machine one read can time out although its server is ready.
     contents = poll(

@@ -1,6 +1,6 @@
 """The state of every server of a saved stack, for ``sim status``.
 
-The rows are those of :meth:`sim.backends.containers.stack.LiveStack.rows`, from the same probes. That class also
+The rows are those of :meth:`sim.backends.containers.stack.DocumentedStack.rows`, from the same probes. That class also
 imports all that creates, resets and removes pods, which takes longer than probing them.
 """
 
@@ -18,8 +18,8 @@ from sim.backends.containers.engine import engine_message, no_answer
 from sim.backends.containers.inventory import published_ports, server_states
 from sim.backends.containers.rows import PROBED_AT_ONCE, server_row
 from sim.backends.containers.saved.state import StackState
+from sim.backends.server_rows import ServerRow
 from sim.errors import Unreachable
-from sim.record import ServerRow
 from sim.servers.endpoint import Endpoint
 from sim.servers.kind import ExecReadiness
 from sim.servers.kinds import KINDS

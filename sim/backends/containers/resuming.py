@@ -16,11 +16,12 @@ from sim.backends.containers import labels
 from sim.backends.containers.balancer import wait_for_balancer
 from sim.backends.containers.container.stopped_files import edit_file
 from sim.backends.containers.engine import engine_message
+from sim.backends.containers.inventory import has_stopped_balancer, is_stopped
 from sim.backends.containers.network.taken_ports import holder_of
 from sim.backends.containers.outage import Inspected, Outage, find_outage, inspect_stack
 from sim.backends.containers.pod.pods import PodEngine
 from sim.backends.containers.saved import active_faults, state
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.backends.containers.startup import CREATORS, Progress, Starter
 from sim.backends.control import ServerState
 from sim.backends.undo import ActiveFault, UndoStep, apply_all
@@ -45,7 +46,7 @@ class Resumed:
     ports_changed: bool = False
 
 
-def resume(stack: LiveStack, show: ShowProgress) -> Resumed | None:
+def resume(stack: DocumentedStack, show: ShowProgress) -> Resumed | None:
     """Resume the stack; None if nothing had stopped. No other process may work on it meanwhile.
 
     Raises BadInput when one of its ports is taken, and RigError when a container is gone or a server fails.
@@ -84,7 +85,7 @@ def _refuse_removed(stack_id: str, outage: Outage) -> None:
         )
 
 
-def _protect_running_pods(stack: LiveStack, containers: Mapping[str, Inspected]) -> tuple[str, ...]:
+def _protect_running_pods(stack: DocumentedStack, containers: Mapping[str, Inspected]) -> tuple[str, ...]:
     """Apply the policies in pods that ``docker start``, or an interrupted resume, has left without them."""
     restarted = []
     for pod in stack.plan.pods:
@@ -101,7 +102,7 @@ def _protect_running_pods(stack: LiveStack, containers: Mapping[str, Inspected])
     )
 
 
-def _require_ports(stack: LiveStack, stopped: Mapping[str, Inspected]) -> None:
+def _require_ports(stack: DocumentedStack, stopped: Mapping[str, Inspected]) -> None:
     for name, container in stopped.items():
         if container.state == "paused":
             continue
@@ -114,7 +115,7 @@ def _require_ports(stack: LiveStack, stopped: Mapping[str, Inspected]) -> None:
                 )
 
 
-def _start_pods(stack: LiveStack, outage: Outage, stopped: Mapping[str, Inspected]) -> None:
+def _start_pods(stack: DocumentedStack, outage: Outage, stopped: Mapping[str, Inspected]) -> None:
     engine = stack.engine
 
     def stop(server: str) -> None:
@@ -137,7 +138,7 @@ def _start_pods(stack: LiveStack, outage: Outage, stopped: Mapping[str, Inspecte
         list(pool.map(engine.protect, outage.pods))
 
 
-def _start_servers(stack: LiveStack, outage: Outage, progress: Progress) -> None:
+def _start_servers(stack: DocumentedStack, outage: Outage, progress: Progress) -> None:
     for fault in reversed(outage.faults):
         apply_all([step for step in fault.undo_steps if step.verb in _BEFORE_START], stack.engine)
     exited = {name for name, found in stack.engine.states().items() if found == "exited" and name in outage.servers}
@@ -149,7 +150,7 @@ def _start_servers(stack: LiveStack, outage: Outage, progress: Progress) -> None
     starter.start_all(replace(stack.plan, servers=tuple(map(stack.plan.server, outage.servers))))
 
 
-def _set_up(stack: LiveStack, server: ServerSpec) -> None:
+def _set_up(stack: DocumentedStack, server: ServerSpec) -> None:
     if live_of(KINDS[server.kind]).set_up_on_resume:
         stack.set_up(server)
 
@@ -182,3 +183,7 @@ class _ExistingContainers:
     def logs(self, server: str, tail: int | str = "all") -> str:
         lines = [line for _, line in self.engine.log_lines_since(server, self.began_s)]
         return "\n".join(lines[-tail:] if isinstance(tail, int) else lines)
+
+
+def has_stopped_parts(stack: DocumentedStack) -> bool:
+    return is_stopped(stack.engine.client, stack.id) or has_stopped_balancer(stack.engine.client, stack.id)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
+from sim.backends.server_rows import ServerRow
 from sim.clock import SystemClock
-from sim.record import ServerRow
 from sim.servers.endpoint import Endpoint
-from sim.servers.readiness import NO_GREETING
+from sim.servers.listening import NO_GREETING
 from sim.support.waiting import poll
 from sim.topology.plan.model import ServerSpec
 

@@ -3,26 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Container, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, ClassVar
 
 from sim.backends.containers.data.configured import settings_of
 from sim.backends.containers.data.resetting import Resetter, record_contents
-from sim.backends.containers.host import describe
 from sim.backends.containers.inventory import is_stopped, refuse_stopped
-from sim.backends.containers.pod.pod_containers import PodSettings
+from sim.backends.containers.live_stack import LiveStack
 from sim.backends.containers.pod.pods import PodEngine
-from sim.backends.containers.rows import PROBED_AT_ONCE, server_row
 from sim.backends.containers.saved import active_faults, cluster_state, state
-from sim.backends.containers.saved.state import Span, StackState
+from sim.backends.containers.saved.state import StackState
+from sim.backends.containers.stack_containers import PodSettings
 from sim.backends.containers.sweeping import orphans, stacks_present, sweep
 from sim.backends.reset_report import Reset
 from sim.backends.undo import ActiveFault
-from sim.clock import Clock, SystemClock
 from sim.errors import RigError
-from sim.record import Host, ServerRow, StartupSpan
 from sim.servers.clients import LiveServers
 from sim.servers.data_parts import Part, RecordedContents
 from sim.servers.endpoint import Probe
@@ -31,28 +27,23 @@ from sim.servers.live import live_of
 from sim.servers.readiness import ready_probe
 from sim.servers.settings import ServerSettings
 from sim.servers.stack_data import parts_of
-from sim.support.waiting import wait_until
 from sim.topology.load import parse_topology
-from sim.topology.plan.model import Plan, ServerSpec
+from sim.topology.plan.model import ServerSpec
 
 if TYPE_CHECKING:
     import docker
 
 
 @dataclass(slots=True)
-class LiveStack:
-    """A running stack: its plan, its typed clients, and the engine that runs its pods."""
+class DocumentedStack(LiveStack):
+    """A running stack of a topology, with a typed client for each of its servers."""
 
-    saved: StackState
     engine: PodEngine
-    clock: Clock = field(default_factory=SystemClock)
-    keep: bool = False
-    servers: LiveServers = field(init=False)
+    _servers: LiveServers = field(init=False)
     is_documented: ClassVar[bool] = True
-    """False for a stack of the user's own manifests, which has no topology."""
 
     def __post_init__(self) -> None:
-        self.servers = LiveServers(
+        self._servers = LiveServers(
             self.plan,
             self.engine.endpoint,
             self.saved.secrets,
@@ -62,57 +53,16 @@ class LiveStack:
         )
 
     @property
-    def id(self) -> str:
-        return self.saved.id
-
-    @property
-    def plan(self) -> Plan:
-        return self.saved.plan
-
-    @property
-    def spans(self) -> tuple[Span, ...]:
-        return self.saved.spans
+    def servers(self) -> LiveServers:
+        return self._servers
 
     @property
     def control(self) -> PodEngine:
         return self.engine
 
-    @property
-    def secrets(self) -> Mapping[str, str]:
-        return self.saved.secrets
-
     def probe(self, server: ServerSpec) -> Probe:
         """The server's readiness probe, by its own protocol."""
         return ready_probe(server, partial(self.engine.endpoint, server.name), self.saved.secrets, self.engine.execute)
-
-    def logs(self, server: str) -> str:
-        return self.engine.logs(server)
-
-    def machine(self) -> Host:
-        return describe(self.engine.client)
-
-    def timeline(self) -> tuple[StartupSpan, ...]:
-        return tuple(StartupSpan(s.server, s.create_s, s.start_s, s.ready_s) for s in self.spans)
-
-    def rows(self) -> tuple[ServerRow, ...]:
-        """Each server's current state: ``ready``, ``starting``, or the container's state as the engine reports it."""
-        states = self.engine.states()
-        with ThreadPoolExecutor(PROBED_AT_ONCE) as pool:
-            return tuple(pool.map(lambda server: self.row(server, states[server.name]), self.plan.servers))
-
-    def row(self, server: ServerSpec, state: str) -> ServerRow:
-        """One server's current state. ``state`` is its container's; a running one is probed."""
-        ready_s = next((span.ready_s for span in self.spans if span.server == server.name), None)
-        return server_row(server, state, partial(self.engine.endpoints, server.name), self.probe(server), ready_s)
-
-    def wait_ready(self, server: str, *, deadline_s: float | None = None) -> float:
-        """After a restart, wait until the server answers its protocol again. Returns the seconds waited.
-
-        Without ``deadline_s`` it has as long as at its first start.
-        """
-        spec = self.plan.server(server)
-        deadline_s = spec.ready_timeout_s if deadline_s is None else deadline_s
-        return wait_until(self.probe(spec), f"{server} ready again", self.clock, deadline_s=deadline_s)
 
     def reset(self) -> Reset:
         """Restore the state just after startup. Raises SimError when the reset could not be attempted at all."""
@@ -145,11 +95,6 @@ class LiveStack:
     def record_contents(self) -> RecordedContents:
         return record_contents(self.servers, self.plan, self.set_up)
 
-    @property
-    def plan_with_jobs(self) -> Plan:
-        """All that has a log."""
-        return self.plan
-
     def set_up(self, server: ServerSpec) -> None:
         """Run the set-up of the server's kind, such as creating buckets. The server must be ready."""
         if set_up := live_of(KINDS[server.kind]).set_up:
@@ -173,7 +118,7 @@ def heal_orphaned_faults(client: docker.DockerClient, stack_id: str) -> tuple[Ac
     return active_faults.heal(stack_id, open_stack(client, stack_id).engine, active_faults.is_orphaned)
 
 
-def open_and_heal_stack(client: docker.DockerClient, stack_id: str) -> LiveStack:
+def open_and_heal_stack(client: docker.DockerClient, stack_id: str) -> DocumentedStack:
     """Open an existing stack after healing faults that a dead sim process left.
 
     Raises BadInput when there is no such stack, and RigError when it is stopped.
@@ -191,10 +136,10 @@ def heal_if_unowned(client: docker.DockerClient, stack_id: str) -> tuple[ActiveF
         return heal_orphaned_faults(client, stack_id)
 
 
-def open_stack(client: docker.DockerClient, stack_id: str) -> LiveStack:
+def open_stack(client: docker.DockerClient, stack_id: str) -> DocumentedStack:
     """Open an existing stack. Raises BadInput when it has no saved state."""
     saved = state.load(stack_id)
-    return LiveStack(saved, PodEngine(client, saved.plan, pod_settings(saved)))
+    return DocumentedStack(saved, PodEngine(client, saved.plan, pod_settings(saved)))
 
 
 def pod_settings(saved: StackState) -> PodSettings:

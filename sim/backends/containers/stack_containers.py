@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from abc import abstractmethod
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any
 
 import docker
@@ -13,12 +15,15 @@ from sim.backends.containers import labels
 from sim.backends.containers.container.container_limits import change_limits, usage
 from sim.backends.containers.container.container_view import ContainerView
 from sim.backends.containers.engine import engine_message
+from sim.backends.containers.host import load as host_load
+from sim.backends.containers.host_facts import HostLoad
 from sim.backends.containers.host_helper import ask_host
 from sim.backends.containers.inventory import published_ports, server_states
 from sim.backends.containers.on_host import cgroups
-from sim.backends.containers.pod.pod_containers import PodSettings
 from sim.backends.containers.pod.pod_termination import terminate
+from sim.backends.containers.saved import active_faults
 from sim.backends.control import Usage
+from sim.backends.undo import ActiveFault
 from sim.errors import RigError, Unreachable
 from sim.servers.endpoint import Endpoint
 from sim.topology.plan.model import LOOPBACK, Plan
@@ -27,7 +32,19 @@ _FREEZES = 3
 _NOT_FROZEN = "unable to freeze"
 
 
+@dataclass(frozen=True, slots=True)
+class PodSettings:
+    """Settings of a stack that its pods need beside the plan: id, secrets, whether limits and policies are applied."""
+
+    stack_id: str
+    secrets: Mapping[str, str]
+    enforce_limits: bool = True
+    enforce_policies: bool = True
+
+
 class StackContainers(ContainerView):
+    """What commands and undo steps can do on every stack. Each ``server`` is a name from its plan."""
+
     def __init__(self, client: docker.DockerClient, plan: Plan, settings: PodSettings) -> None:
         self._client = client
         self._plan = plan
@@ -137,3 +154,28 @@ class StackContainers(ContainerView):
             self._processes[server] = known = str(container.id), int(container.attrs["State"]["Pid"])
             found = ask_host(self._client, cgroups.usage, *known, "")
         return Usage(*found) if found else usage(self._client, known[0], server)
+
+    def host(self) -> HostLoad | None:
+        return host_load(self._client)
+
+    def record_fault(self, fault: ActiveFault) -> None:
+        active_faults.record(self.stack_id, fault)
+
+    def clear_fault(self, fault: ActiveFault) -> None:
+        active_faults.clear(self.stack_id, fault)
+
+    def release(self) -> None:
+        """Ends what this process has started in the stack's pods."""
+
+    @abstractmethod
+    def ready(self, server: str) -> bool: ...
+    @abstractmethod
+    def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]: ...
+    @abstractmethod
+    def remove(self, server: str) -> None: ...
+    @abstractmethod
+    def renew(self, server: str) -> None: ...
+    @abstractmethod
+    def replace(self, server: str, image: str) -> None: ...
+    @abstractmethod
+    def restore_access(self, server: str, arguments: Sequence[str]) -> None: ...

@@ -28,7 +28,7 @@ from sim.backends.images.recipe import context_tar, large_temporary_folder, shor
 from sim.backends.images.resolution import ImageUnavailableError
 from sim.backends.images.store import LABEL_COMPONENT, LABEL_VERSION
 from sim.errors import RigError
-from sim.servers.mysql.plan import DATA_PATH
+from sim.servers.mysql.startup import DATA_PATH
 from sim.topology.resolved_image import ResolvedImage
 
 if TYPE_CHECKING:

@@ -17,18 +17,14 @@ from sim.backends.images.recipe import context_tar, short_key
 from sim.backends.images.resolution import ImageUnavailableError
 from sim.backends.images.store import LABEL_COMPONENT
 from sim.errors import RigError
-from sim.servers.kinds import KINDS, STORES
+from sim.servers.stores import IMAGE_RECIPES
 from sim.support.conda_forge import sha256_of
 from sim.topology.resolved_image import ResolvedImage
 
 if TYPE_CHECKING:
     import docker
 
-LAYOUTS = {
-    recipe.software: recipe
-    for recipe in (*(store.image for store in STORES.values()), *(kind.official for kind in KINDS.values()))
-    if recipe
-}
+LAYOUTS = {recipe.software: recipe for recipe in IMAGE_RECIPES}
 
 
 def like_official(

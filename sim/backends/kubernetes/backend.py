@@ -11,12 +11,13 @@ from pathlib import Path
 from sim.backends.capabilities import Capability
 from sim.backends.containers.saved import cluster_state, state
 from sim.backends.interface import Backend, FoundStack, NewStack, ShowStartup, StackRequest, StackSummary
-from sim.backends.preparing import Say, StackOptions, TopologyFile, complete_plan
+from sim.backends.preparing import StackOptions, complete_plan
 from sim.backends.stack_under_test import StackUnderTest
 from sim.errors import RigError, SimError
 from sim.record import KUBERNETES
 from sim.servers.kinds import KINDS
-from sim.topology.load import parse_topology
+from sim.support.wording import Say
+from sim.topology.load import TopologyFile, parse_topology
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import Plan, ServerKind
 

@@ -18,7 +18,7 @@ from sim.backends.images.reference import repository_of, short_reference
 from sim.backends.images.server_versions import ServerVersions, chosen_versions
 from sim.backends.images.store import local_images
 from sim.servers.discovered.mirrors import official_image_behind_mirror
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.topology.load import load_topology
 from sim.topology.model import Topology
 from sim.topology.resolved_image import ResolvedImage

@@ -9,7 +9,7 @@ from enum import StrEnum
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
-from sim.backends.control import HostLoad
+from sim.backends.containers.host_facts import HostLoad
 from sim.backends.effects import Effect
 from sim.backends.images.reference import repository_of, short_reference
 from sim.backends.kubernetes.permissions import Disruption

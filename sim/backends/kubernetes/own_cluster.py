@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 from sim.backends.containers import host
 from sim.backends.containers.contention.meter import metering
 from sim.backends.containers.engine import connect
+from sim.backends.containers.host_facts import HostLoad
 from sim.backends.containers.saved import cluster_state, state
 from sim.backends.containers.sweeping import sweep
 from sim.backends.containers.tunnel.sharing import why_tunnel_was_lost
-from sim.backends.control import HostLoad
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import CONFLICT
 from sim.backends.kubernetes.drilled import ON_OWN_CLUSTER, KeptCluster, Provided, Undo, Work, is_stand_in

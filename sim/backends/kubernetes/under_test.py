@@ -13,6 +13,7 @@ from subprocess import CompletedProcess
 
 from sim.backends.containers.engine import connect
 from sim.backends.containers.host import describe
+from sim.backends.containers.host_facts import Host
 from sim.backends.images.lock import load_lock
 from sim.backends.images.store import local_images
 from sim.backends.kubernetes.api import KubernetesApi
@@ -29,22 +30,23 @@ from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
 from sim.backends.kubernetes.operators.secret_store import NAMESPACE as STORE_NAMESPACE
 from sim.backends.kubernetes.operators.secret_store import entry_name, stored_secrets
 from sim.backends.kubernetes.placement.questions import place
-from sim.backends.kubernetes.platform.control import ClusterControl
+from sim.backends.kubernetes.platform.platform_control import PlatformControl
 from sim.backends.kubernetes.ports.published import published_endpoint
 from sim.backends.kubernetes.resources import NAMESPACES, SECRETS, Object, name_of, namespace_of
 from sim.backends.kubernetes.running import RunningCluster
-from sim.backends.preparing import StackOptions, TopologyFile, complete_plan, on_single_servers, planner
+from sim.backends.preparing import StackOptions, complete_plan, on_single_servers, planner
 from sim.backends.reset_report import Reset, Restored
+from sim.backends.server_rows import ServerRow, StartupSpan
 from sim.clock import SystemClock
 from sim.manifests.render.documented import documented_images
 from sim.manifests.render.kustomize.layout import Layout
 from sim.manifests.render.kustomize.tree import kustomize_tree
 from sim.manifests.target.model import Placement, Target
 from sim.manifests.target.stripping import in_target
-from sim.record import Host, ServerRow, StartupSpan
 from sim.servers.clients import LiveServers
 from sim.servers.endpoint import Endpoint
 from sim.support.waiting import poll
+from sim.topology.load import TopologyFile
 from sim.topology.plan.model import Plan
 
 _TERMINATED_S = 180.0
@@ -177,7 +179,7 @@ class BareCluster:
             departures=(),
             cluster_parts=cluster_parts(client),
         )
-        self.control = ClusterControl(client, access.running, self.plan, self.secrets)
+        self.control = PlatformControl(client, access.running, self.plan, self.secrets)
         self.servers = LiveServers(
             plan=self.plan,
             endpoint=self.control.endpoint,

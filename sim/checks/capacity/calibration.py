@@ -12,7 +12,8 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from sim.errors import BadInput
-from sim.record import plain, read_text
+from sim.record import plain
+from sim.report.stored_files import read_text
 
 SCHEMA = 1
 DEFAULT_FILE = "measured.json"

@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from pathlib import Path
 
+from sim.backends.containers.host_facts import Host
 from sim.checks.capacity.calibration import Calibration
 from sim.checks.capacity.demands import TooLittleError
 from sim.checks.capacity.stack_model import calibration_from_history
 from sim.checks.judging import grouped
 from sim.errors import BadInput
 from sim.history import last_attempt
-from sim.record import HISTORY_FILE, RECORD_FILE, Host, read_record
+from sim.record import RECORD_FILE, read_record
+from sim.report.stored_files import HISTORY_FILE
 
 SCENARIO = "throughput/capacity-model"
 

@@ -9,7 +9,8 @@ from datetime import datetime
 from pathlib import Path
 
 from sim.errors import BadInput
-from sim.record import HISTORY_FILE, RECORD_FILE, Record, ScenarioResult, read_record
+from sim.record import RECORD_FILE, Record, ScenarioResult, read_record
+from sim.report.stored_files import HISTORY_FILE
 from sim.verdict import Status
 
 

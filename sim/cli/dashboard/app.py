@@ -29,7 +29,8 @@ from sim.cli.dashboard.actions import ACTIONS
 from sim.cli.dashboard.commands import Commands
 from sim.cli.dashboard.parts import PARTS, View, page
 from sim.errors import BadInput, SimError
-from sim.report.page import SHARED_STYLESHEET, TEMPLATES, page_environment
+from sim.report.page import SHARED_STYLESHEET, SHARED_TEMPLATES
+from sim.report.run.pages import PAGES
 from sim.support.redaction import GATE
 
 _OWN = Path(__file__).parent / "templates"
@@ -106,12 +107,12 @@ class Dashboard:
         return Response((_OWN / "dashboard.js").read_text("utf-8"), media_type="text/javascript")
 
 
-_STYLES = ((TEMPLATES, SHARED_STYLESHEET), (TEMPLATES, "report.css"), (_OWN, "dashboard.css"))
+_STYLES = ((SHARED_TEMPLATES, SHARED_STYLESHEET), (PAGES.folder, PAGES.stylesheet), (_OWN, "dashboard.css"))
 
 
 @cache
 def _templates() -> Environment:
-    return page_environment().overlay(loader=FileSystemLoader((_OWN, TEMPLATES)))
+    return PAGES.environment.overlay(loader=FileSystemLoader((_OWN, PAGES.folder, SHARED_TEMPLATES)))
 
 
 def _render_page(name: str, context: Mapping[str, Any]) -> Response:

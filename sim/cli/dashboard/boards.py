@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeVar
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.live_stack import LiveStack
 from sim.errors import RigError, Unreachable
 from sim.report.charts.board_panel import DrawnPanel, drawn_panel
 from sim.servers.prometheus.client import PrometheusServer
@@ -24,7 +24,7 @@ def any_prometheus(stack: LiveStack, ask: Callable[[PrometheusServer], _T]) -> _
     # A probe finds out much sooner than a query that one hangs.
     for server in sorted(stack.plan.of_kind("prometheus"), key=lambda server: stack.probe(server)() is not None):
         try:
-            return ask(stack.servers.prometheus(server.name))
+            return ask(stack.servers.client(server.name))
         except Unreachable as error:
             silence = error.what
     raise RigError("Prometheus is not reachable.", evidence=silence, next_step="sim restart prometheus")

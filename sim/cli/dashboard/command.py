@@ -28,7 +28,7 @@ def dashboard(*, stack: str | None, port: int | None, reports: Path) -> None:
     """
     from sim.cli.dashboard.serving import dashboard as opened  # noqa: PLC0415 - drivers are imported only when needed
     from sim.cli.dashboard.serving import listen, serve  # noqa: PLC0415
-    from sim.manifest_stack.opening import open_meant  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
 
     found = open_meant(stack)
     with listen(port or 0) as listener, opened(found, reports) as shown:

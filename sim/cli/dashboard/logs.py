@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from sim.backends.containers.live_stack import LiveStack
 from sim.backends.containers.output.log_streams import LogLine, merge_logs, now_s
-from sim.backends.containers.stack import LiveStack
 from sim.report.printable import printable
 from sim.report.run.failed_requests import readable, traced_view
 from sim.servers.kinds import TRACED_KINDS, trace_stores

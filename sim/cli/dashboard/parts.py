@@ -8,8 +8,9 @@ from pathlib import Path
 from typing import Any
 
 from sim.actions.faults.table import ALL_FAULTS, FAULTS
+from sim.backends.containers.live_stack import LiveStack
 from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import LiveStack
+from sim.backends.server_rows import ServerRow
 from sim.cli.dashboard.boards import any_prometheus, drawn, values
 from sim.cli.dashboard.commands import Commands
 from sim.cli.dashboard.logs import log_view, trace_store
@@ -17,9 +18,8 @@ from sim.cli.dashboard.problems import alert_sources, broken_servers, queues_of,
 from sim.cli.dashboard.runs import last_runs
 from sim.cli.dashboard.servers import ServerWatch, restarts
 from sim.manifest_stack.opening import predicted_risks_of
-from sim.record import ServerRow
+from sim.report.labels import FIDELITY_MARKS, FIDELITY_WORDS
 from sim.report.run.failed_requests import traced_view
-from sim.report.summary import FIDELITY_MARKS, FIDELITY_WORDS
 from sim.servers.kinds import KINDS
 from sim.servers.protocols.log_protocol import LEVELS
 from sim.servers.rabbitmq.client import RabbitCluster

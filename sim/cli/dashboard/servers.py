@@ -9,11 +9,11 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.live_stack import LiveStack
 from sim.backends.kubernetes.inspection.pod_status import restarts_after_init
+from sim.backends.server_rows import ServerRow
 from sim.errors import SimError
 from sim.manifest_stack.opening import runs_manifests
-from sim.record import ServerRow
 from sim.servers.exposition import samples
 from sim.servers.planning.workloads import owned_pods
 from sim.servers.web import http_get

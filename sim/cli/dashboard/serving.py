@@ -10,7 +10,7 @@ from pathlib import Path
 
 import uvicorn
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.live_stack import LiveStack
 from sim.cli.dashboard.app import Dashboard
 from sim.cli.dashboard.commands import Commands
 from sim.cli.dashboard.parts import View

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from sim.actions.backup.manifest import Manifest
     from sim.actions.backup.places import Place
     from sim.actions.backup.schedule import Find
-    from sim.backends.containers.stack import LiveStack
+    from sim.backends.containers.stack import DocumentedStack
     from sim.servers.protocols.dump_protocol import DumpClient
 
 _MIB = 2**20
@@ -134,7 +134,7 @@ def _interval_s(option: str, text: str) -> float:
 
 
 def _follow_schedule(
-    stack: LiveStack, find: Find, key: BackupKey, full_every_s: float | None, logs_every_s: float
+    stack: DocumentedStack, find: Find, key: BackupKey, full_every_s: float | None, logs_every_s: float
 ) -> None:
     from sim.actions.backup.schedule import Schedule, scheduled_backups  # noqa: PLC0415
 

@@ -16,7 +16,7 @@ from sim.errors import BadInput
 if TYPE_CHECKING:
     from sim.actions.backup.keys import BackupKey
     from sim.actions.backup.places import BucketPlace, FolderPlace
-    from sim.backends.containers.stack import LiveStack
+    from sim.backends.containers.stack import DocumentedStack
     from sim.servers.protocols.dump_protocol import DumpClient
     from sim.topology.cluster import Backups
     from sim.topology.model import Topology
@@ -40,7 +40,7 @@ def backup_key(given: Path | None) -> BackupKey:
     return read_key(given) if given else own_key(state_root().parent / _KEY_FILE)
 
 
-def running_stack(stack: str | None) -> LiveStack:
+def running_stack(stack: str | None) -> DocumentedStack:
     from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
     from sim.backends.containers.stack import open_and_heal_stack  # noqa: PLC0415
@@ -61,7 +61,7 @@ def folder_place(folder: Path, *, create: bool) -> FolderPlace:
     return FolderPlace(folder)
 
 
-def bucket_place(stack: LiveStack, *, create: bool) -> BucketPlace:
+def bucket_place(stack: DocumentedStack, *, create: bool) -> BucketPlace:
     """The stack's bucket for backups; with ``create``, created private and with its retention rule."""
     from sim.actions.backup.places import BucketPlace  # noqa: PLC0415
 
@@ -75,11 +75,11 @@ def bucket_place(stack: LiveStack, *, create: bool) -> BucketPlace:
     return BucketPlace(store, documented.bucket)
 
 
-def documented_backups(stack: LiveStack) -> Backups | None:
+def documented_backups(stack: DocumentedStack) -> Backups | None:
     return _topology(stack).backups
 
 
-def databases(stack: LiveStack, names: Iterable[str] = ()) -> dict[str, DumpClient]:
+def databases(stack: DocumentedStack, names: Iterable[str] = ()) -> dict[str, DumpClient]:
     """Server name → dump client, for the databases that ``names`` stand for; without any, for all."""
     from sim.backends.containers.data.log_reader import log_reader  # noqa: PLC0415
     from sim.backends.containers.pod.pod_containers import PodContainers  # noqa: PLC0415
@@ -121,7 +121,7 @@ def database_names(names: Sequence[str], stack_id: str, plan: Plan, topology: To
     return tuple(dict.fromkeys(server.name for server in chosen or servers))
 
 
-def _topology(stack: LiveStack) -> Topology:
+def _topology(stack: DocumentedStack) -> Topology:
     from sim.topology.load import parse_topology  # noqa: PLC0415
 
     return parse_topology(stack.saved.topology, f"the topology of stack {stack.id}")

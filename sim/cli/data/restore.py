@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from sim.actions.backup.manifest import Manifest, ServerBackup
     from sim.actions.backup.places import Place
     from sim.actions.backup.progress import Progress
-    from sim.backends.containers.stack import LiveStack
+    from sim.backends.containers.stack import DocumentedStack
     from sim.servers.protocols.dump_protocol import DumpClient
 
 _LATEST = "latest"
@@ -90,7 +90,7 @@ def restore(
 class _Restore:
     """One restore. ``saved`` are the parts of the backup ``made`` that go into ``servers``."""
 
-    target: LiveStack
+    target: DocumentedStack
     servers: Mapping[str, DumpClient]
     place: Place
     key: BackupKey

@@ -29,9 +29,9 @@ from sim.manifest_stack.attaching import describe_to
 from sim.manifest_stack.opening import data_at_risk, open_manifests, predicted_risks_of
 from sim.manifest_stack.stack import ManifestStack
 from sim.manifest_stack.starting import verification_of
-from sim.record import HISTORY_FILE
 from sim.report.folders import new_run_directory
 from sim.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown
+from sim.report.stored_files import HISTORY_FILE
 from sim.result import Step
 from sim.support.gated_output import write_gated
 from sim.support.wrapping import wrapped

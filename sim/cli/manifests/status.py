@@ -11,12 +11,13 @@ import click
 from sim.backends.containers.data import freshness
 from sim.backends.containers.inventory import meant_manifests
 from sim.backends.containers.saved.checkpoints import take_notes
+from sim.backends.server_rows import ServerRow
 from sim.cli.stack.status_view import FIDELITY_MARKS, fault_warnings
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN
 from sim.manifest_stack.stack import OUTDATED, ManifestStack
 from sim.manifest_stack.watch.copying import has_copied_files
 from sim.manifest_stack.workloads import APPLICATION
-from sim.record import ServerRow, plain
+from sim.record import plain
 from sim.report.printable import one_line, printable
 from sim.support.wrapping import wrapped
 from sim.topology.plan.model import LOOPBACK

@@ -17,7 +17,6 @@ import psutil
 from sim.backends.containers.engine import connect
 from sim.backends.containers.network.taken_ports import require_free
 from sim.backends.containers.saved import cluster_state, state
-from sim.backends.preparing import Say
 from sim.cli.manifests.copied_files import drop_copied_files
 from sim.cli.manifests.status import print_workloads
 from sim.cli.terminal.consent import require_consent
@@ -36,6 +35,7 @@ from sim.manifest_stack.starting import started_stack
 from sim.report.printable import one_line
 from sim.servers.planning.fixed_ports import requested_ports, with_fixed_ports
 from sim.support.settings.project import find_project
+from sim.support.wording import Say
 from sim.support.wrapping import wrapped
 from sim.verify.sources import Sources
 

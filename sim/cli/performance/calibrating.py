@@ -6,6 +6,7 @@ import secrets
 from collections.abc import Iterable
 from datetime import UTC, datetime
 
+from sim.backends.containers.host_facts import Host
 from sim.checks.capacity.calibration import Calibration
 from sim.checks.capacity.run_calibration import host_words, model_error
 from sim.checks.capacity.stack_model import calibration_from_history
@@ -14,7 +15,6 @@ from sim.cli.terminal.spinner import say
 from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.history import History, Observation
-from sim.record import Host
 from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence
 from sim.scenarios import capacity_model, judge_capacity_model

@@ -10,7 +10,6 @@ from pathlib import Path
 
 import click
 
-from sim.backends.preparing import read_topology_file
 from sim.checks.capacity.calibration import Calibration, default_calibration, read_calibration
 from sim.checks.capacity.findings import Finding, findings, unmeasured
 from sim.checks.capacity.forecast import Forecast, Platform
@@ -20,6 +19,7 @@ from sim.cli import options
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, BadInput
 from sim.report.capacity import document, lines, milliseconds, percent, rate, sources, verdict
 from sim.report.folders import LATEST, find_run
+from sim.topology.load import read_topology_file
 from sim.topology.model import EnvironmentName
 from sim.topology.names import chosen_environment
 

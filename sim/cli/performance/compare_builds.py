@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from sim.backends.preparing import StackOptions, TopologyFile, check_names, prepare, read_topology_file
+from sim.backends.preparing import StackOptions, check_names, prepare
 from sim.checks.comparison.runs import Build, read_build
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say
@@ -22,6 +22,7 @@ from sim.run.selection import select
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS, requests_of
 from sim.servers.service.environment import AUTH
+from sim.topology.load import TopologyFile, read_topology_file
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
 from sim.topology.plan.resolver import by_deployment

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import click
 
-from sim.backends.preparing import StackOptions, available_kinds, planner, read_topology_file
+from sim.backends.preparing import StackOptions, available_kinds, planner
 from sim.checks.comparison.runs import Repeat, run_folders
 from sim.cli import options
 from sim.cli.audit import audit_manifests, audit_rendered
@@ -18,17 +18,18 @@ from sim.cli.runs.known_scenarios import known_scenarios
 from sim.cli.terminal.spinner import say
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 from sim.manifests.render.documented import documented_images
-from sim.record import RECORD_FILE, TOPOLOGY_FILE, read_record
+from sim.record import RECORD_FILE, read_record
 from sim.report.checklist.boxes import BOXES, Phase
 from sim.report.checklist.evidence import Evidence, State, tick
 from sim.report.checklist.text import checklist_text
 from sim.report.checklist_page import render_checklist_html
 from sim.report.printable import printable
+from sim.report.stored_files import TOPOLOGY_FILE
 from sim.report.summary import in_memory
 from sim.run.expectation import tests_promise
 from sim.run.selection import applicable, select
 from sim.scenario import Scenario
-from sim.topology.load import load_topology
+from sim.topology.load import load_topology, read_topology_file
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import chosen_environment
 from sim.topology.plan.model import ServerKind

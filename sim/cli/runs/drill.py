@@ -11,7 +11,7 @@ from pathlib import Path
 import click
 from rich.console import Console
 
-from sim.backends.preparing import StackOptions, read_topology_file
+from sim.backends.preparing import StackOptions
 from sim.backends.table import BACKENDS
 from sim.checks.judging import exit_code
 from sim.cli import options
@@ -20,9 +20,10 @@ from sim.cli.runs.runtime import runtime_option
 from sim.cli.terminal.spinner import say
 from sim.errors import BadInput
 from sim.history import last_attempt, read_history
-from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, read_record, read_text
+from sim.record import RECORD_FILE, Record, read_record
 from sim.report.printable import shortened
 from sim.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown, runbook
+from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.report.summary import in_memory
 from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE
@@ -33,7 +34,7 @@ from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS, scenarios_for
 from sim.support.gated_output import write_gated
 from sim.support.wrapping import wrapped
-from sim.topology.load import parse_topology
+from sim.topology.load import parse_topology, read_topology_file
 from sim.topology.programs import GATEWAY_KEY
 from sim.verdict import Status
 

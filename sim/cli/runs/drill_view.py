@@ -17,7 +17,7 @@ from sim.checks import leadership
 from sim.checks.operations import CONSUME, EVICTION, FAULT, REQUESTED, ROLLED, ROUND_SUMMARY
 from sim.history import Observation, Outcome
 from sim.report.printable import shortened
-from sim.report.runbook import braced, since_start_s
+from sim.report.runbook_sections import braced, since_start_s
 
 _OPERATIONS = frozenset({*REQUESTED, CONSUME})
 """Operations of the platform's users; everything else in a history is about the drill itself."""

@@ -14,9 +14,10 @@ from rich.console import Console
 from sim.checks.judging import exit_code, judge_run, same_result
 from sim.checks.merging import ShardFolder, check_mergeable, merge
 from sim.cli.runs.known_scenarios import known_scenarios, scenarios_option
-from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, ScenarioResult, plain, read_record, read_text
+from sim.record import RECORD_FILE, Record, ScenarioResult, plain, read_record
 from sim.report.folders import find_run
 from sim.report.merged import write_merged
+from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.report.terminal import print_record
 from sim.report.write import PAGE_FILE
 from sim.scenario import Scenario

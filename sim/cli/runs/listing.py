@@ -8,12 +8,12 @@ from pathlib import Path
 
 import click
 
-from sim.backends.preparing import read_topology_file
 from sim.cli import options
 from sim.cli.runs.known_scenarios import known_scenarios, scenarios_option
 from sim.cli.terminal.fitting import fit_to_terminal
 from sim.run.selection import select
 from sim.scenario import Scenario
+from sim.topology.load import read_topology_file
 
 
 @click.command("list")

@@ -12,7 +12,7 @@ from rich.console import Console
 from sim import acceptance
 from sim.backends.kubernetes.shared.backend import NamedContext
 from sim.backends.kubernetes.shared.limits import Limits
-from sim.backends.preparing import StackOptions, read_topology_file
+from sim.backends.preparing import StackOptions
 from sim.checks.judging import exit_code
 from sim.cli import context_options, options
 from sim.cli.grouped_help import GroupedHelp
@@ -34,6 +34,7 @@ from sim.run.selection import lasting, on_nodes_of_the_target, select
 from sim.scenario import Scenario
 from sim.scenarios import coverage
 from sim.support.shard_choice import ShardChoice
+from sim.topology.load import read_topology_file
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.resolver import by_deployment
 

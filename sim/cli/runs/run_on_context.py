@@ -11,10 +11,10 @@ from sim.backends.kubernetes.api import Context, KubernetesApi
 from sim.backends.kubernetes.shared.backend import NamedContext
 from sim.backends.kubernetes.shared.preview import own_objects
 from sim.backends.kubernetes.shared.stack import ACTIVITIES, namespaces_of
-from sim.backends.preparing import read_topology_file
 from sim.cli import context_options
 from sim.run.pipeline import RunRequest, selection_for
 from sim.scenario import Scenario
+from sim.topology.load import read_topology_file
 
 _DOES = {
     Effect.READS: "only reads",

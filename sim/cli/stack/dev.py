@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from sim.backends.containers.development.local_service import Place
-    from sim.backends.containers.stack import LiveStack
+    from sim.backends.containers.live_stack import LiveStack
     from sim.topology.plan.model import ServerSpec
 
 
@@ -65,7 +65,7 @@ def dev(
     from sim.backends.containers.development.local_program import LISTENS_WITHIN_S, LocalProgram, source_watcher
     from sim.backends.containers.development.local_service import reserved
     from sim.backends.containers.saved.active_faults import is_replaced
-    from sim.manifest_stack.opening import open_meant
+    from sim.testing.any_stack import open_meant
 
     found = open_meant(stack)
     pods = _replaceable_pods(found, service)
@@ -118,7 +118,8 @@ def _replaceable_pods(stack: LiveStack, service: str) -> Sequence[ServerSpec]:
 def _prepare_place(
     stack: LiveStack, pods: Sequence[ServerSpec], port: int | None, undo: ExitStack, *, yes: bool
 ) -> Place:
-    from sim.backends.containers.development.local_service import Place, free_port, in_place_of
+    from sim.backends.containers.development.local_service import Place, free_port
+    from sim.backends.containers.development.relay_container import in_place_of
     from sim.manifest_stack.opening import data_at_risk, runs_manifests
     from sim.servers.planning.connections import service_variables
 

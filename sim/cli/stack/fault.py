@@ -24,7 +24,7 @@ from sim.topology.load import parse_topology
 from sim.topology.quantities import parse_duration_s, parse_memory_bytes
 
 if TYPE_CHECKING:
-    from sim.backends.containers.stack import LiveStack
+    from sim.backends.containers.live_stack import LiveStack
     from sim.backends.undo import ActiveFault
     from sim.history import Observation
 
@@ -162,7 +162,8 @@ def inject(
     from sim.backends.containers.saved import state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.stack import open_and_heal_stack  # noqa: PLC0415
     from sim.backends.containers.watchdog import start_watchdog  # noqa: PLC0415
-    from sim.manifest_stack.opening import data_at_risk, faults_of, open_meant  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.manifest_stack.opening import data_at_risk, faults_of  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
 
     given = {_key(key): value for key, value in measures.items() if value is not None}
     if one_way:
@@ -228,7 +229,7 @@ def _ready(stack: LiveStack) -> Callable[[str], bool]:
 def heal(*, targets: tuple[str, ...], everything: bool, stack: str | None) -> None:
     """Heal the active faults of the TARGETs, named as for inject, and wait until the servers are ready."""
     from sim.backends.containers.saved import active_faults, state  # noqa: PLC0415 - slow to load
-    from sim.manifest_stack.opening import open_meant  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
 
     if bool(targets) == everything:
         raise BadInput("Which faults?", next_step="sim fault heal TARGET, or --all; sim fault list shows them")

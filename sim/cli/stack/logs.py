@@ -14,8 +14,8 @@ from sim.servers.protocols.log_protocol import LEVELS, at_least, in_order, level
 from sim.support.redaction import GATE
 
 if TYPE_CHECKING:
+    from sim.backends.containers.live_stack import LiveStack
     from sim.backends.containers.output.log_streams import LogLine
-    from sim.backends.containers.stack import LiveStack
     from sim.servers.protocols.log_protocol import LogEntry, LogStore
     from sim.topology.plan.model import Plan
 
@@ -53,8 +53,8 @@ def logs(
     """
     from sim.backends.containers.development.local_output import output_file  # noqa: PLC0415
     from sim.backends.containers.output.log_streams import follow_logs, merge_logs, now_s  # noqa: PLC0415
-    from sim.manifest_stack.opening import open_meant  # noqa: PLC0415 - drivers are imported only when needed
     from sim.servers.kinds import trace_stores  # noqa: PLC0415
+    from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
 
     if trace is not None and not trace.strip():
         raise BadInput("--trace was given an empty id.", next_step="sim trace, which lists the newest traces")

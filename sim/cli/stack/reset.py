@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from sim.backends.containers.resuming import has_stopped_parts
+from sim.backends.containers.stack import DocumentedStack
 from sim.backends.reset_report import FILES, LIMITS, POLICIES, SETTINGS
 from sim.cli import options
 from sim.cli.terminal.consent import yes_option
@@ -57,12 +59,13 @@ def reset(context: click.Context, *, stack: str | None, yes: bool, as_json: bool
     your data back, it returns to that instead. Right after an interrupted save, it only finishes that.
     """
     from sim.backends.containers.data import freshness  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.inventory import has_stopped_balancer, is_stopped, meant_manifests  # noqa: PLC0415
+    from sim.backends.containers.inventory import meant_manifests  # noqa: PLC0415
     from sim.backends.containers.saved import state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.backends.containers.saved.checkpoints import take_notes  # noqa: PLC0415
     from sim.cli.stack.other_project import require_only_candidate, require_own_stack  # noqa: PLC0415
     from sim.cli.stack.resuming import resume_stack  # noqa: PLC0415
-    from sim.manifest_stack.opening import has_stopped, meant_stack, open_meant, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.manifest_stack.opening import has_stopped, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.testing.any_stack import meant_stack, open_meant  # noqa: PLC0415 - drivers are imported only when needed
 
     require_only_candidate("sim reset", meant_stack(stack), is_named=bool(stack))
     require_own_stack("sim reset", meant_stack(stack), is_named=bool(stack), yes=yes)
@@ -78,7 +81,7 @@ def reset(context: click.Context, *, stack: str | None, yes: bool, as_json: bool
             f"Stack {found.id!r} did not start completely: nothing to restore.",
             next_step=f"sim down --stack {found.id}",
         )
-    if is_stopped(found.engine.client, found.id) or has_stopped_balancer(found.engine.client, found.id):
+    if isinstance(found, DocumentedStack) and has_stopped_parts(found):
         with suppress(NotReady):  # a changed setting may keep it unready; the reset restores that, or reports it
             resume_stack(found)
     with state.ownership(found.id), spinner(f"resetting stack {found.id}"):

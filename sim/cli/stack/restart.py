@@ -26,8 +26,9 @@ def restart(*, names: tuple[str, ...], stack: str | None, yes: bool) -> None:
     """  # noqa: D301 - the control character makes click keep the line breaks below it
     from sim.backends.containers.pod.restarting import restart as restart_server  # noqa: PLC0415
     from sim.backends.containers.saved import state  # noqa: PLC0415
-    from sim.manifest_stack.opening import data_at_risk, open_meant, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.manifest_stack.opening import data_at_risk, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
     from sim.servers.kinds import KINDS  # noqa: PLC0415
+    from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
     from sim.topology.plan.resolver import pods_called  # noqa: PLC0415 - drivers are imported only when needed
 
     found = open_meant(stack)
@@ -38,7 +39,7 @@ def restart(*, names: tuple[str, ...], stack: str | None, yes: bool) -> None:
         # The last replica first, as a StatefulSet is restarted: the others serve meanwhile.
         for server in reversed(servers):
             with spinner(f"restarting {server.name}"):
-                done = restart_server(server, found.engine, found.clock)
+                done = restart_server(server, found.control, found.clock)
                 if runs_manifests(found):
                     found.await_address(server.app)
                 elif KINDS[server.kind].cluster_name:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from sim.backends.containers.inventory import has_stopped_pods
 from sim.backends.containers.resuming import Resumed, resume
 from sim.backends.containers.saved import state
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say, spinner
 from sim.errors import RigError, SimError
@@ -16,7 +16,7 @@ from sim.testing.locks import lock, try_lock
 _OTHER_RESUME_S = 1200.0
 
 
-def resume_stack(stack: LiveStack) -> bool:
+def resume_stack(stack: DocumentedStack) -> bool:
     """Start what has stopped; False if nothing had. Waits for another process that resumes the same stack."""
     path = state.folder(stack.id) / "resume.lock"
     turn = try_lock(path)

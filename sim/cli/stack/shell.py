@@ -58,7 +58,8 @@ def shell(
     from sim.backends.containers.container.terminal import attach_terminal  # noqa: PLC0415
     from sim.backends.containers.engine import connect  # noqa: PLC0415
     from sim.backends.containers.labels import container_name  # noqa: PLC0415
-    from sim.manifest_stack.opening import open_meant, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.manifest_stack.opening import runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
     from sim.topology.plan.resolver import server_called  # noqa: PLC0415 - drivers are imported only when needed
 
     program, arguments = split_command(arguments)

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     import docker
 
     from sim.backends.containers.saved.state import StackState
-    from sim.record import ServerRow
+    from sim.backends.server_rows import ServerRow
 
 
 @click.command()

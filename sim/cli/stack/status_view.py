@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from sim.backends.server_rows import ServerRow
 from sim.cli.stack.welcome import welcome
-from sim.record import ServerRow, plain
+from sim.record import plain
 from sim.servers.rabbitmq.balanced import balancer_ports
 from sim.support.gated_output import unredacted
 from sim.support.wrapping import wrapped

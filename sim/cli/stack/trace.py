@@ -13,7 +13,7 @@ from sim.cli import options
 from sim.errors import BadInput
 
 if TYPE_CHECKING:
-    from sim.backends.containers.stack import LiveStack
+    from sim.backends.containers.live_stack import LiveStack
     from sim.servers.protocols.trace_protocol import Trace, TraceServer
 
 _TRACE_ID: Final = re.compile(r"(?:[0-9a-f]{2}-)?([0-9a-f]{32})(?:-[0-9a-f]{16}-[0-9a-f]{2})?")
@@ -80,7 +80,7 @@ def _parse_trace_id(text: str) -> str:
 
 def _print_trace(found: Trace, *, as_json: bool) -> None:
     from sim.cli.stack.trace_view import trace_document, waterfall  # noqa: PLC0415
-    from sim.report.summary import duration_text  # noqa: PLC0415
+    from sim.report.labels import duration_text  # noqa: PLC0415
 
     if as_json:
         click.echo(json.dumps(trace_document(found), indent=2, ensure_ascii=False))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from sim.report.summary import duration_text
+from sim.report.labels import duration_text
 from sim.servers.protocols.trace_protocol import Trace, in_tree_order, operation, orphans
 
 WIDTH: Final = 80

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from sim.backends.preparing import StackOptions, check_names, complete_plan, prepare, read_topology_file
+from sim.backends.preparing import StackOptions, check_names, complete_plan, prepare
 from sim.cli import options
 from sim.cli.grouped_help import GroupedHelp
 from sim.cli.manifests.options import deployment_options
@@ -29,7 +29,7 @@ from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_
 from sim.servers.rabbitmq.balanced import balancer_ports
 from sim.support.settings.project import Project, find_project, other_manifests
 from sim.support.waiting import poll
-from sim.topology.load import describe_same_servers
+from sim.topology.load import describe_same_servers, read_topology_file
 from sim.topology.model import EnvironmentName
 from sim.topology.names import chosen_environment
 from sim.topology.plan.model import LOOPBACK, Plan
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
     from sim.backends.containers.lifecycle import StackSpec
     from sim.backends.containers.saved.state import StackState
-    from sim.backends.containers.stack import LiveStack
+    from sim.backends.containers.stack import DocumentedStack
 
 _READY_AGAIN_S = 10.0
 _NOT_CONFIGURATION = frozenset({"on", "name", "keep_on_failure", "as_json", "paths", "yes"})
@@ -275,7 +275,7 @@ def _project_ports(project: Project, part: Plan | None) -> tuple[str, ...]:
     return tuple(found)
 
 
-def print_started(stack: LiveStack, *, as_json: bool) -> int:
+def print_started(stack: DocumentedStack, *, as_json: bool) -> int:
     """Prints the stack's servers and what to do next; returns the exit code."""
     with spinner("probing the servers"):
         # On a busy machine one probe can time out although its server was ready a moment ago.
@@ -298,7 +298,7 @@ def print_started(stack: LiveStack, *, as_json: bool) -> int:
 
 def _stopped_stack(
     client: docker.DockerClient, wanted: StackOptions, planned: Plan, own_topology: str | None
-) -> LiveStack | None:
+) -> DocumentedStack | None:
     """The stopped stack that the command means: by its name alone, or by the options that started it.
 
     Images and the packaged topology are not compared: they change with a release of sim, and the data has to outlast
@@ -358,7 +358,7 @@ def _matches(memory: StackState, order: StackSpec) -> bool:
     return memory.configuration == order.configuration(plan) and requested <= fixed_ports(memory.plan).items()
 
 
-def _running_stack(client: docker.DockerClient, order: StackSpec) -> LiveStack | None:
+def _running_stack(client: docker.DockerClient, order: StackSpec) -> DocumentedStack | None:
     """A running stack with the requested configuration. Raises BadInput when its name belongs to a different one."""
     from sim.backends.containers.outage import find_outage  # noqa: PLC0415
     from sim.backends.containers.saved import state  # noqa: PLC0415

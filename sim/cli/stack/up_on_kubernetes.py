@@ -29,14 +29,14 @@ from sim.backends.kubernetes.platform.stack import ClusterStack, load_platform
 from sim.backends.kubernetes.ports.local_ports import local_port
 from sim.backends.kubernetes.resources import SERVICES
 from sim.backends.kubernetes.running import RunningCluster
-from sim.backends.preparing import StackOptions, TopologyFile
+from sim.backends.preparing import StackOptions
 from sim.cli.stack.status_view import print_secrets, server_lines, status_document
 from sim.cli.stack.welcome import SecureAddress
 from sim.cli.terminal.consent import require_consent
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say, spinner
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput, SimError
-from sim.topology.load import same_platform
+from sim.topology.load import TopologyFile, same_platform
 from sim.topology.plan.model import Plan
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from sim.backends.containers.saved.state import authority_file
-from sim.record import ServerRow
+from sim.backends.server_rows import ServerRow
 from sim.servers.kinds import KINDS
 from sim.topology.plan.model import LOOPBACK, Plan
 

@@ -24,7 +24,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.target.reading import read_target
 from sim.manifests.units.finding import Unit
 from sim.result import Step, has_live_step
-from sim.servers.kinds import SUPPLIED_KINDS
+from sim.servers.stores import SUPPLIED_KINDS
 from sim.support.settings.project import Project, find_project
 from sim.support.shard_choice import ShardChoice
 from sim.verify.images import notes_on_unmatched, with_repositories

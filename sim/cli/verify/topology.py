@@ -7,7 +7,6 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import cached_property
 
-from sim.backends.preparing import read_topology_file
 from sim.cli.documented_manifests import kustomize_files
 from sim.cli.options import names_topology
 from sim.cli.verify.options import VerifyOptions
@@ -16,6 +15,7 @@ from sim.manifests.render.kustomize.layout import Layout
 from sim.manifests.units.finding import Unit
 from sim.result import Step
 from sim.support.settings.project import find_project
+from sim.topology.load import read_topology_file
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
 from sim.verify.checks.documented.resemblance import has_most_services, resembles

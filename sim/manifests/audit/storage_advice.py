@@ -9,7 +9,7 @@ from sim.manifests.audit.scaling_advice import RECREATE, is_updated_by_surge
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.scaling import is_declared_cache
 from sim.servers.discovered.container import Mount
-from sim.servers.kinds import OPERANDS
+from sim.servers.stores import OPERANDS
 from sim.support.wording import some
 
 DECLARED_CACHE = "It is set up as a cache that may evict any key, so it needs no volume: accept this finding."

@@ -12,7 +12,7 @@ from sim.manifests.discover.model import HostReference, Server, Service, Service
 from sim.servers.discovered.clustering import Monitor
 from sim.servers.discovered.container import Container, parse_image, text_of
 from sim.servers.discovered.login import Client
-from sim.servers.kinds import OPERANDS
+from sim.servers.stores import OPERANDS
 from sim.topology.object_id import ObjectId
 
 _VARIABLE = re.compile(r"\$\{(\w+)\}|\$(\w+)")

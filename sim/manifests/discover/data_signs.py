@@ -18,7 +18,7 @@ from sim.manifests.discover.recognition import COMPANIONS
 from sim.manifests.discover.settings import Setting, settings_of
 from sim.manifests.read.values import entries, mapping
 from sim.servers.discovered.container import Container, Mount, parse_image
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at
 

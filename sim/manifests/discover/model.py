@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from sim.servers.discovered.container import Container, FieldPath, Mount
 from sim.servers.discovered.login import Credentials
 from sim.servers.discovered.store import Durability, RefusedMount, Store
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at, entries

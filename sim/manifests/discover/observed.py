@@ -14,7 +14,7 @@ from sim.servers.discovered.container import Value
 from sim.servers.discovered.login import Credentials
 from sim.servers.discovered.store import Pod
 from sim.servers.discovered.tuning import SettingValues
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.topology.object_id import ObjectId
 
 

@@ -11,7 +11,7 @@ from sim.servers.discovered.container import Container, FieldPath, Mount
 from sim.servers.discovered.login import Credentials
 from sim.servers.discovered.operator import Operator
 from sim.servers.discovered.store import Durability, Store
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 

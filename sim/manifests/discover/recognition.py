@@ -9,7 +9,7 @@ from pathlib import PurePosixPath
 
 from sim.servers.discovered.container import Container, parse_image, text_of
 from sim.servers.discovered.store import Store
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 
 # Programs that are named after a server, and often listen on its port, without being one.
 COMPANIONS = frozenset(

@@ -13,7 +13,7 @@ from sim.manifests.discover.model import Server, Service, Workload
 from sim.manifests.discover.secret_names import is_secret_field, may_be_secret, names_a_public_setting, only_names
 from sim.manifests.discover.supplied import MADE_UP_DOMAIN
 from sim.manifests.read.objects import LAST_APPLIED, Objects
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.support.redaction import GATE
 from sim.support.secret_syntax import is_distinctive
 from sim.topology.marked_yaml import Plain

@@ -14,7 +14,7 @@ from sim.manifests.discover.traits import TraitReader
 from sim.manifests.read.budgets import fewest_replicas
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import entries, labels, mapping
-from sim.servers.kinds import OPERANDS
+from sim.servers.stores import OPERANDS
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.workloads import WORKLOADS

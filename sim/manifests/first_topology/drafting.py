@@ -17,7 +17,7 @@ from sim.manifests.first_topology.server_settings import skipped_settings, split
 from sim.manifests.first_topology.variables import Rewriter, holds_secret, is_secret
 from sim.servers.discovered.container import Value, parse_image
 from sim.servers.discovered.store import Section
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.topology.frameworks import FRAMEWORKS
 from sim.topology.load import load_topology
 from sim.topology.names import server_names

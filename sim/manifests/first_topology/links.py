@@ -11,7 +11,7 @@ from sim.manifests.first_topology.variables import kind_in, named_parts
 from sim.manifests.first_topology.workloads import MIGRATES
 from sim.servers.discovered.container import parse_image
 from sim.servers.discovered.store import Section
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 
 _REPLACED = {
     "sim has its own ingress": "nginx traefik haproxy caddy envoy",

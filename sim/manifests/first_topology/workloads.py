@@ -13,7 +13,7 @@ from sim.manifests.first_topology.part import Part, Variable
 from sim.manifests.read.values import amount, entries, mapping
 from sim.servers.discovered.container import Container
 from sim.servers.discovered.login import Credentials
-from sim.servers.kinds import OPERANDS
+from sim.servers.stores import OPERANDS
 from sim.topology.marked_yaml import Plain
 from sim.topology.quantities import parse_memory_bytes
 

@@ -11,7 +11,7 @@ from typing import Any
 from markupsafe import Markup
 
 from sim.report.charts.svg import drawing, element, line, text, ticks
-from sim.report.summary import number_text
+from sim.report.labels import number_text
 from sim.topology.boards.asking import is_bad, limit_of
 from sim.topology.boards.time_series import TimeSeries
 

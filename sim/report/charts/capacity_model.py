@@ -17,7 +17,7 @@ from sim.checks.statistics.load_steps import Promise, climb
 from sim.history import Observation
 from sim.report.charts.panel import Panel
 from sim.report.charts.svg import drawing, element, line, path, text, ticks
-from sim.report.summary import number_text
+from sim.report.labels import number_text
 
 _WIDTH, _HEIGHT = 900.0, 264.0
 _LEFT, _RIGHT = 56.0, 872.0

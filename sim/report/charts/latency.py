@@ -17,7 +17,7 @@ from sim.checks.operations import PUBLISH
 from sim.checks.statistics.percentiles import percentile
 from sim.history import Observation, Outcome
 from sim.report.charts.svg import drawing, element, line, path, text, ticks
-from sim.report.summary import number_text
+from sim.report.labels import number_text
 
 _WIDTH, _HEIGHT = 900.0, 268.0
 _LEFT, _RIGHT, _TOP, _BOTTOM = 56.0, 868.0, 34.0, 226.0

@@ -8,7 +8,7 @@ from sim.checks.statistics.load_history import Load
 from sim.checks.statistics.load_steps import Climb, Promise, carried
 from sim.report.charts.panel import Panel
 from sim.report.charts.svg import drawing, element, line, path, text, ticks
-from sim.report.summary import number_text
+from sim.report.labels import number_text
 
 _WIDTH, _HEIGHT = 900.0, 384.0
 _LEFT, _RIGHT = 56.0, 872.0

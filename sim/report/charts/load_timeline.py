@@ -10,7 +10,7 @@ from sim.report.charts.load_data import Second
 from sim.report.charts.operations import Band
 from sim.report.charts.panel import Panel
 from sim.report.charts.svg import box, clipped, drawing, line, path, text, ticks
-from sim.report.summary import number_text
+from sim.report.labels import number_text
 
 _WIDTH, _HEIGHT = 900.0, 392.0
 _LEFT, _RIGHT = 56.0, 884.0

@@ -16,7 +16,7 @@ from sim.checks import leadership
 from sim.checks.operations import ARRIVAL, FAULT, PUBLISH, REQUESTED
 from sim.history import Observation, Outcome
 from sim.report.charts.svg import clipped
-from sim.report.summary import number_text
+from sim.report.labels import number_text
 
 SERIES: Mapping[str, str] = {op: what.capitalize() for op, what in REQUESTED.items() if op != ARRIVAL}
 """Operation → the title of its chart. Messages over new connections are drawn with the others."""

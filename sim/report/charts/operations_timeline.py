@@ -10,7 +10,7 @@ from sim.history import Outcome
 from sim.report.charts import slowest_operations
 from sim.report.charts.operations import MOST_NAMED, STACK, Band, Operations, summary
 from sim.report.charts.svg import box, clipped, drawing, line, round_step, text, ticks
-from sim.report.summary import number_text
+from sim.report.labels import number_text
 
 _WIDTH = 900.0
 _LEFT, _RIGHT, _BOTTOM = 56.0, 884.0, 250.0

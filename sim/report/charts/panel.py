@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from markupsafe import Markup
 
 from sim.report.charts.svg import line, text, ticks
-from sim.report.summary import number_text
+from sim.report.labels import number_text
 
 
 @dataclass(frozen=True, slots=True)

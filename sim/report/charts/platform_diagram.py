@@ -7,7 +7,8 @@ from dataclasses import dataclass
 
 from markupsafe import Markup
 
-from sim.record import Record, ServerRow
+from sim.backends.server_rows import ServerRow
+from sim.record import Record
 from sim.report.charts.server_boxes import (
     BOX_HEIGHT,
     RUNNING,

@@ -12,7 +12,7 @@ from sim.checks.operations import SYNC
 from sim.history import Observation, only
 from sim.report.charts.panel import Panel
 from sim.report.charts.svg import drawing, line, path, text, ticks
-from sim.report.summary import number_text
+from sim.report.labels import number_text
 
 _WIDTH, _HEIGHT = 900.0, 344.0
 _LEFT, _RIGHT = 56.0, 872.0

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 
 from markupsafe import Markup
 
-from sim.record import ServerRow
+from sim.backends.server_rows import ServerRow
 from sim.report.charts.svg import box, clipped, element, text
-from sim.report.summary import FIDELITY_MARKS, FIDELITY_WORDS
+from sim.report.labels import FIDELITY_MARKS, FIDELITY_WORDS
 from sim.topology.model import NotSimulated
 
 RUNNING = frozenset({"ready", "running"})

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from markupsafe import Markup
 
 from sim.report.charts.svg import box, line, text, ticks
-from sim.report.summary import number_text
+from sim.report.labels import number_text
 
 TOP, BOTTOM = 306.0, 352.0
 HEIGHT = 362.0

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 
 from markupsafe import Markup
 
-from sim.record import StartupSpan
+from sim.backends.server_rows import StartupSpan
 from sim.report.charts.svg import box, clipped, drawing, line, text, ticks
 
 _WIDTH = 900.0

@@ -8,13 +8,13 @@ from collections.abc import Sequence
 
 from markupsafe import Markup
 
+from sim.backends.server_rows import ServerRow
 from sim.checks.statistics.percentiles import percentile
 from sim.history import Outcome
-from sim.record import ServerRow
 from sim.report.charts.isolation import AccessResult, State, summary, worst
 from sim.report.charts.operations import Operations
 from sim.report.charts.svg import box, clipped, drawing, line, path, text
-from sim.report.summary import duration_text
+from sim.report.labels import duration_text
 
 MOST_DRILLS = 4
 

@@ -7,8 +7,9 @@ from dataclasses import dataclass
 
 from sim.checks.closing import counts, verdict_of
 from sim.record import ContradictionRow, Record, ScenarioResult
+from sim.report.labels import duration_text, number_text
 from sim.report.run.unsettled import open_skips
-from sim.report.summary import duration_text, in_memory, number_text, on_users_cluster
+from sim.report.summary import in_memory, on_users_cluster
 from sim.topology.model import Damage
 from sim.verdict import Status
 

@@ -24,8 +24,8 @@ from sim.actions.failed_requests.evidence import (
 from sim.history import Observation
 from sim.report.charts.board_panel import DrawnPanel, drawn_panel
 from sim.report.charts.svg import element
+from sim.report.labels import duration_text, number_text
 from sim.report.run.logged_spans import logged_spans
-from sim.report.summary import duration_text, number_text
 from sim.servers.protocols.log_protocol import at_least, level_of
 from sim.servers.protocols.trace_protocol import Trace, operation
 

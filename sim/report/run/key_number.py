@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sim.record import ScenarioResult
-from sim.report.summary import duration_text, number_text
+from sim.report.labels import duration_text, number_text
 from sim.verdict import Status
 
 

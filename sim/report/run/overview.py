@@ -12,7 +12,8 @@ from sim.checks.statistics.percentiles import percentile
 from sim.history import Observation
 from sim.record import Record, ScenarioResult
 from sim.report.charts import isolation, latency, load_data, operations, thumbnails
-from sim.report.summary import by_group, duration_text, number_text
+from sim.report.labels import duration_text, number_text
+from sim.report.summary import by_group
 from sim.verdict import Status
 
 _Observations = Mapping[str, Sequence[Observation]]

@@ -7,9 +7,12 @@ from dataclasses import dataclass
 
 from markupsafe import Markup
 
-from sim.record import Host, Record, ServerRow, Shard
+from sim.backends.containers.host_facts import Host
+from sim.backends.server_rows import ServerRow
+from sim.record import Record, Shard
 from sim.report.charts import isolation_matrix, startup
-from sim.report.summary import fidelity_word, number_text, shard_name
+from sim.report.labels import number_text
+from sim.report.summary import fidelity_word, shard_name
 from sim.support.wording import counted
 
 _SERVERS_NAMED = 3

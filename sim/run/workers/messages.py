@@ -9,10 +9,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from sim.backends.containers.host_facts import Host
 from sim.backends.containers.startup import Phase
 from sim.backends.interface import Backend, StackRequest
+from sim.backends.server_rows import ServerRow, StartupSpan
 from sim.errors import EXIT_BAD_INPUT, BadInput, RigError, SimError
-from sim.record import Host, ScenarioResult, ServerRow, StartupSpan
+from sim.record import ScenarioResult
 from sim.run.live_verdict import LiveVerdict
 from sim.topology.plan.model import Plan
 

@@ -14,10 +14,11 @@ from pathlib import Path
 from typing import TypeVar
 
 from sim.backends.containers.startup import Progress
+from sim.backends.server_rows import ServerRow
 from sim.checks.operations import RIG_FAULT
 from sim.errors import RigError, SimError
 from sim.history import History, Observation, Outcome
-from sim.record import ScenarioResult, ServerRow
+from sim.record import ScenarioResult
 from sim.run.attempts import images_of
 from sim.run.execution import Run, StackResult
 from sim.run.lanes import Step

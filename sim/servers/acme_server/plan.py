@@ -9,8 +9,8 @@ import json
 from typing import Final
 
 from sim.servers.traefik.acme import ACME_SERVER, AUTHORITY_SECRET, DIRECTORY_PORT, NAMESPACE, certified_host
-from sim.servers.traefik.plan import HTTP_PORT
-from sim.servers.traefik.plan import KIND as TRAEFIK
+from sim.servers.traefik.entry_points import HTTP_PORT
+from sim.servers.traefik.entry_points import KIND as TRAEFIK
 from sim.topology.model import Resources
 from sim.topology.plan.draft import Draft, pod_name, secret_name
 from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec

@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 from sim.servers.alertmanager.plan import plan_alertmanagers
-from sim.servers.discovered.store import ImageRecipe
 from sim.servers.kind import MIB, HttpReadiness, Kind
 
 ALERTMANAGER = Kind(
@@ -14,7 +11,6 @@ ALERTMANAGER = Kind(
     plan=plan_alertmanagers,
     has_documented_settings=True,
     image="alertmanager",
-    official=ImageRecipe("alertmanager", "alertmanager", (), Path(__file__).with_name("official")),
     memory_bytes=32 * MIB,
     readiness=HttpReadiness("http", "/-/ready"),
     console=("alertmanager", "http"),

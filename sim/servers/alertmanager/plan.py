@@ -5,10 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 from sim.servers.alert_sink.plan import HTTP_PORT, SINK, SMTP_PORT
+from sim.topology.marked_yaml import dump_yaml
 from sim.topology.model import AlertRoute
 from sim.topology.plan.draft import Draft
 from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
-from sim.topology.plan.monitored import dump_yaml, http_check, monitoring_server, replica_names
+from sim.topology.plan.monitored import http_check, monitoring_server, replica_names
 
 _CLUSTER_PORT = 9094
 # How long Alertmanager waits before the first notification of a group. The topology gives no value; a short one keeps

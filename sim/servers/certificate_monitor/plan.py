@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from sim.servers.traefik import acme
-from sim.servers.traefik.plan import KIND as TRAEFIK
+from sim.servers.traefik.entry_points import KIND as TRAEFIK
 from sim.topology.model import Resources
 from sim.topology.plan.draft import Draft
 from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec

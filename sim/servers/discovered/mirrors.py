@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 
 _REPOSITORIES = [name for store in STORES.values() if store.image for name in store.image.repositories]
 _OFFICIAL_SERVER = re.compile(

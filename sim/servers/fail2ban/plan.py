@@ -6,8 +6,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from sim.servers.traefik.access_log import REFUSED, SHARED
-from sim.servers.traefik.plan import FAIL2BAN, HTTP_PORT
-from sim.servers.traefik.plan import KIND as TRAEFIK
+from sim.servers.traefik.entry_points import HTTP_PORT
+from sim.servers.traefik.entry_points import KIND as TRAEFIK
+from sim.servers.traefik.plan import FAIL2BAN
 from sim.topology.cluster import Ban
 from sim.topology.plan.cluster import node_address
 from sim.topology.plan.draft import Draft, pod_name

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
+from sim.topology.marked_yaml import dump_yaml
 from sim.topology.plan.draft import Draft
 from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
-from sim.topology.plan.monitored import dump_yaml, http_check, monitoring_server
+from sim.topology.plan.monitored import http_check, monitoring_server
 
 KIND: Final = "jaeger"
 OTLP_PORT: Final = 4318

@@ -15,7 +15,7 @@ from sim.servers.mysql import store as mysql
 from sim.servers.mysql.discovered import tuning
 from sim.servers.mysql.discovered.inspection import INSPECTION
 from sim.servers.mysql.discovered.managed import MANAGED
-from sim.servers.mysql.plan import DATA_PATH
+from sim.servers.mysql.startup import DATA_PATH
 from sim.topology.resolved_image import ResolvedImage
 
 _OF_MYSQL = Path(mysql.__file__).with_name("official")

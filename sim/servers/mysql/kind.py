@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from sim.servers.kind import MIB, Kind
 from sim.servers.mysql.plan import plan_mysql
-from sim.servers.mysql.store import STORE
 from sim.servers.mysql.terminal import terminal
 from sim.servers.mysql.variables import variables
 
@@ -18,6 +17,5 @@ MYSQL = Kind(
     variables=variables,
     terminal=terminal,
     runs_as=(999, 999),
-    store=STORE,
     on_kubernetes="overlay",
 )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from sim.servers.mysql.startup import DATA_PATH, documented_flags
 from sim.topology.model import Database, DatabaseServer, EnvironmentName, Topology
 from sim.topology.names import keeps_binary_log
 from sim.topology.plan.draft import Differences, Draft, pod_name, secret_name
@@ -9,8 +10,6 @@ from sim.topology.plan.model import FileSpec, Healthcheck, PortSpec, ServerSpec
 from sim.topology.plan.pod_labels import DATABASE, own_labels
 from sim.topology.resolved_image import ResolvedImage
 
-DATA_PATH = "/var/lib/mysql"
-"""The data directory of the MySQL images, also of the locally built one with an initialised database."""
 INIT_FILE = "/run/sim/init.sql"
 METADATA_SCHEMA = "mysql_innodb_cluster_metadata"
 """Where an InnoDB cluster lists its members and routers."""
@@ -42,20 +41,10 @@ _LOCK_TRACKING = (
         for length in ("", "-long")
     ),
 )
-_NATIVE_PASSWORD_PLUGIN_GONE = (8, 4)
 # MariaDB aborts on the first flag and reads NULL in the second as a directory name.
 _MYSQL_ONLY = ("--mysqlx", "--secure-file-priv")
 _USUAL_PORT = 3306
-AUTHENTICATION_FLAG = "--default-authentication-plugin"
 NO_BINARY_LOG = frozenset({"--skip-log-bin", "--disable-log-bin"})
-
-
-def documented_flags(image: ResolvedImage, args: tuple[str, ...]) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """(kept, dropped): mysqld would abort on a flag that its version no longer supports (contradiction C2)."""
-    if image.software != "mysql" or image.version_tuple < _NATIVE_PASSWORD_PLUGIN_GONE:
-        return args, ()
-    dropped = tuple(arg for arg in args if arg.startswith(AUTHENTICATION_FLAG))
-    return tuple(arg for arg in args if arg not in dropped), dropped
 
 
 def arguments_in(topology: Topology, environment: EnvironmentName) -> tuple[str, ...]:

@@ -30,7 +30,7 @@ from sim.servers.mysql.discovered.corrections import CORRECTIONS
 from sim.servers.mysql.discovered.inspection import INSPECTION
 from sim.servers.mysql.discovered.managed import MANAGED
 from sim.servers.mysql.discovered.tuning import FLUSH, TUNING
-from sim.servers.mysql.plan import AUTHENTICATION_FLAG, DATA_PATH, documented_flags
+from sim.servers.mysql.startup import AUTHENTICATION_FLAG, DATA_PATH, documented_flags
 from sim.topology.resolved_image import ResolvedImage
 
 

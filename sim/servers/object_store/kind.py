@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from sim.servers.kind import MIB, Kind
 from sim.servers.object_store.plan import plan_object_store
-from sim.servers.object_store.store import STORE
 from sim.servers.object_store.variables import variables
 
 OBJECT_STORE = Kind(
@@ -16,6 +15,5 @@ OBJECT_STORE = Kind(
     memory_bytes=120 * MIB,
     variables=variables,
     console=("minio", "console"),
-    store=STORE,
     on_kubernetes="overlay",
 )

@@ -8,6 +8,7 @@ from typing import Any
 
 from sim.servers.object_store.differences import declare_differences
 from sim.servers.object_store.policies import own_bucket
+from sim.servers.object_store.store import DATA_PATH
 from sim.topology.model import Topology
 from sim.topology.plan.access import bucket_users
 from sim.topology.plan.draft import Draft, open_port_check, pod_name, secret_name
@@ -17,7 +18,6 @@ from sim.topology.resolved_image import ResolvedImage
 
 ACCESS_KEY_SECRET = secret_name("minio", "access-key")
 SECRET_KEY_SECRET = secret_name("minio", "secret-key")
-DATA_PATH = "/data"
 S3_CONFIG = "/etc/seaweedfs/s3.json"
 _SEAWEEDFS_4_48 = (4, 48)
 _STAND_IN_METRICS_PORT = 9324

@@ -22,7 +22,8 @@ from sim.servers.discovered.store import (
 from sim.servers.discovered.tuning import Tuning, Unsynced
 from sim.servers.object_store.discovered import seaweedfs
 from sim.servers.object_store.discovered.inspection import INSPECTION
-from sim.servers.object_store.plan import DATA_PATH
+
+DATA_PATH = "/data"
 
 SCRATCH_BUCKET = "sim-verify"
 _PORT = 9000

@@ -10,10 +10,10 @@ from typing import Any
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.endpoint import Endpoint, Exec
 from sim.servers.object_store.client import S3Server
-from sim.servers.object_store.plan import DATA_PATH
 from sim.servers.object_store.s3.s3_connection import mapped_errors
 from sim.servers.object_store.s3.s3_error import s3_error_code
 from sim.servers.object_store.s3.signing import signed_headers
+from sim.servers.object_store.store import DATA_PATH
 from sim.servers.object_store_cluster.plan import NO_PARITY
 from sim.servers.protocol import ObjectAnswer
 from sim.servers.web import http_get, http_request

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.servers.object_store.plan import DATA_PATH, credential_facts, minio_environment
+from sim.servers.object_store.plan import credential_facts, minio_environment
+from sim.servers.object_store.store import DATA_PATH
 from sim.topology.model import ObjectStore
 from sim.topology.plan.draft import Draft, open_port_check
 from sim.topology.plan.model import PortSpec, ServerSpec

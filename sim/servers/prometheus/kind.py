@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
-from sim.servers.discovered.store import ImageRecipe
 from sim.servers.kind import MIB, HttpReadiness, Kind
 from sim.servers.prometheus.plan import plan_prometheuses
 
@@ -14,7 +11,6 @@ PROMETHEUS = Kind(
     plan=plan_prometheuses,
     has_documented_settings=True,
     image="prometheus",
-    official=ImageRecipe("prometheus", "prometheus", (), Path(__file__).with_name("official")),
     memory_bytes=80 * MIB,
     readiness=HttpReadiness("http", "/-/ready"),
     console=("prometheus", "http"),

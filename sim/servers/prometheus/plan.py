@@ -10,11 +10,12 @@ from sim.servers.certificate_monitor.plan import MONITOR
 from sim.servers.object_store.plan import metrics_endpoint
 from sim.servers.rabbitmq.plan import node_names
 from sim.servers.service.plan import ServicePod, service_pods
-from sim.servers.traefik.plan import KIND as TRAEFIK
+from sim.servers.traefik.entry_points import KIND as TRAEFIK
+from sim.topology.marked_yaml import dump_yaml
 from sim.topology.model import AlertRule, ScrapeJob
 from sim.topology.plan.draft import Draft
 from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
-from sim.topology.plan.monitored import dump_yaml, http_check, monitoring_server, replica_names
+from sim.topology.plan.monitored import http_check, monitoring_server, replica_names
 from sim.topology.quantities import format_duration
 
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from sim.servers.kind import MIB, Kind
-from sim.servers.rabbitmq.plan import FEATURE_FLAGS_RACE, HUNG_IMPORT, plan_rabbitmq
-from sim.servers.rabbitmq.store import STORE
+from sim.servers.rabbitmq.cluster_operator import HUNG_IMPORT
+from sim.servers.rabbitmq.plan import FEATURE_FLAGS_RACE, plan_rabbitmq
 from sim.servers.rabbitmq.variables import variables
 
 RABBITMQ = Kind(
@@ -20,6 +20,5 @@ RABBITMQ = Kind(
     cluster_name="the broker",
     workload="StatefulSet",
     web_page=("management", "/"),
-    store=STORE,
     on_kubernetes="overlay",
 )

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from sim.errors import BadInput
+from sim.servers.rabbitmq.cluster_operator import ERLANG_FLAGS, OPERATOR_GRACE_S
 from sim.servers.rabbitmq.declared_queues import declared_queues
 from sim.servers.rabbitmq.differences import declare_differences
 from sim.servers.rabbitmq.documented_policies import broker_policies
@@ -23,22 +24,7 @@ ADMIN_SECRET = secret_name("rabbitmq-admin", "password")
 COOKIE_SECRET = secret_name("rabbitmq", "erlang-cookie")
 APPLICATION_USER = "ecommerce"
 ADMIN_USER = "operator"
-OPERATOR_GRACE_S = 604_800.0
-"""The cluster operator's default ``terminationGracePeriodSeconds``.
 
-It is a week, so that a node can wait until no queue would lose its quorum by the shutdown.
-"""
-
-# Three nodes and eleven databases share two cores here: one scheduler per node, no busy waiting, no pinning (the
-# default, +stbt db, would bind all three schedulers to one core).
-ERLANG_FLAGS = "+S 1:1 +stbt u +sbwt none +sbwtdcpu none +sbwtdio none"
-
-HUNG_IMPORT = re.compile(r"\[error\].*(?:\[definition_import_pool\]|vhost '[^']*' is down)")
-"""What a node logs when it needs a restart, because another node joined while the definitions were imported.
-
-With RabbitMQ 4.0.5 that can crash a worker of the importing node, which then waits for it for ever. With 3.12 the
-joining node can miss the new virtual host, and never start it.
-"""
 
 FEATURE_FLAGS_RACE = re.compile(r"\{killed,\s*\{gen_statem,call,\s*\[rabbit_ff_controller,")
 """What a node logs before it exits, when its feature flags controller was killed during the boot.

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from sim.servers.kind import MIB, Kind
 from sim.servers.redis.plan import plan_redis
-from sim.servers.redis.store import STORE
 from sim.servers.redis.terminal import terminal
 from sim.servers.redis.variables import variables
 
@@ -18,6 +17,5 @@ REDIS = Kind(
     variables=variables,
     terminal=terminal,
     runs_as=(999, 1000),
-    store=STORE,
     on_kubernetes="overlay",
 )

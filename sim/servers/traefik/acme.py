@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from sim.servers.traefik.routing import PLAIN
+from sim.servers.traefik.entry_points import PLAIN
 from sim.topology.model import Environment
 from sim.topology.plan.draft import Draft, secret_name
 from sim.topology.plan.model import FileSpec

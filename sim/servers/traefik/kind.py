@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from sim.servers.kind import MIB, HttpReadiness, Kind
-from sim.servers.traefik.plan import PING_PATH, plan_traefik
+from sim.servers.traefik.entry_points import PING_PATH
+from sim.servers.traefik.plan import plan_traefik
 from sim.servers.traefik.variables import variables
 
 TRAEFIK = Kind(

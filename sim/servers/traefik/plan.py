@@ -6,25 +6,24 @@ from typing import Any
 
 from sim.servers.service.plan import pod_fqdn
 from sim.servers.traefik import access_log, acme
-from sim.servers.traefik.routing import PLAIN, SECURE, TLS_OPTIONS, entrances, middlewares, routing_rule
+from sim.servers.traefik.entry_points import HTTP_PORT, KIND, PING_PATH, PLAIN, SECURE
+from sim.servers.traefik.routing import TLS_OPTIONS, entrances, middlewares, routing_rule
+from sim.topology.marked_yaml import dump_yaml
 from sim.topology.model import Ingress
 from sim.topology.names import pod_names
 from sim.topology.plan.cluster import node_address
 from sim.topology.plan.draft import Draft, pod_name, secret_name
 from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
-from sim.topology.plan.monitored import dump_yaml, http_check
+from sim.topology.plan.monitored import http_check
 from sim.topology.plan.pod_labels import operator_labels
 from sim.topology.programs import readiness
 
-KIND = "traefik"
 FAIL2BAN = "fail2ban"
 """The kind of the sidecar that reads the access log."""
-PING_PATH = "/ping"
 
 _FOLDER = "/etc/traefik"
 _CONFIGURATION = f"{_FOLDER}/traefik.yaml"
 _DYNAMIC = f"{_FOLDER}/dynamic"
-HTTP_PORT = 8000
 _METRICS_PORT = 8080
 _ALIAS_HEADERS_SINCE = (3, 7, 12)
 # As the gateway's readiness probe in a cluster, where that decides in place of this check, only more often: a restarted

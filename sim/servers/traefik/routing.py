@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from sim.servers.traefik.entry_points import PLAIN, SECURE
 from sim.topology.model import Ingress
 
-PLAIN, SECURE = "web", "websecure"
-"""The entry points, as Traefik's Helm chart calls them."""
 TLS_OPTIONS = {"sniStrict": True}
 """Refuse the handshake for an unknown host instead of presenting a default certificate."""
 REDIRECT = "https-redirect"

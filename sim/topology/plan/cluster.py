@@ -7,8 +7,17 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from sim.topology.plan.model import Plan, ServerSpec
-from sim.topology.plan.policies import DNS_LABELS, DNS_NAMESPACE
-from sim.topology.policy.objects import Cluster, Namespace, NetworkPolicy, Pod, PodPort, Protocol
+from sim.topology.policy.objects import (
+    Cluster,
+    Namespace,
+    NetworkPolicy,
+    Pod,
+    PodPort,
+    Protocol,
+)
+
+DNS_NAMESPACE = "kube-system"
+DNS_LABELS = {"k8s-app": "kube-dns"}
 
 ENGINE_DNS = "127.0.0.11"
 """The container engine's DNS server, at this address inside every pod. It stands for the cluster's DNS."""

@@ -4,21 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-import yaml
-
 from sim.topology.model import ScrapeJob, Topology
 from sim.topology.plan.draft import Draft, pod_name
 from sim.topology.plan.model import Healthcheck, ServerSpec
 from sim.topology.plan.pod_labels import MONITORING, operator_labels
-
-# Without libyaml, writing these files is most of the time that a plan takes.
-_DUMPER: type[yaml.SafeDumper | yaml.CSafeDumper] = getattr(yaml, "CSafeDumper", yaml.SafeDumper)
-
-
-def dump_yaml(document: Any) -> str:
-    """A YAML configuration file with its keys in the given order."""
-    text: str = yaml.dump(document, Dumper=_DUMPER, sort_keys=False, width=120)
-    return text
 
 
 def replica_names(name: str, replicas: int) -> tuple[str, ...]:

@@ -9,12 +9,13 @@ anyway, since traces reveal what customers did, and so is the log agent, which r
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from sim.topology import programs
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import cache_names, main_namespace
 from sim.topology.observability import FluentBit, Jaeger
+from sim.topology.plan.cluster import DNS_LABELS, DNS_NAMESPACE
 from sim.topology.plan.model import ServerKind
 from sim.topology.plan.pod_labels import APP, COMPONENT, DATABASE, GATEWAY, MICROSERVICE, NAME
 from sim.topology.policy.objects import (
@@ -32,8 +33,6 @@ from sim.topology.policy.objects import (
 )
 from sim.topology.security import NetworkRule
 
-DNS_NAMESPACE = "kube-system"
-DNS_LABELS = {"k8s-app": "kube-dns"}
 _BOTH = (Direction.INGRESS, Direction.EGRESS)
 
 
@@ -107,20 +106,6 @@ def _flows_of_programs(topology: Topology, main: str, groups: Mapping[str, tuple
     gateway = topology.gateway
     if not gateway.keeps_contract:
         yield from flow(f"entry-to-{gateway.name}", groups["ingress-controller"], gateway.name, [gateway.http_port])
-
-
-def one_way(policies: Iterable[NetworkPolicy], direction: Direction) -> tuple[NetworkPolicy, ...]:
-    """The same policies for one direction only, with the other open, so that each direction can be tested alone."""
-    return tuple(
-        replace(
-            policy,
-            policy_types=(direction,),
-            ingress=policy.rules(direction) if direction is Direction.INGRESS else (),
-            egress=policy.rules(direction) if direction is Direction.EGRESS else (),
-        )
-        for policy in policies
-        if direction in policy.policy_types
-    )
 
 
 def _receiving(topology: Topology, main: str) -> set[str]:

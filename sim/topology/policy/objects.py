@@ -7,7 +7,7 @@ the value here is always an empty tuple, and ``policyTypes`` always holds the re
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
 NAMESPACE_NAME_LABEL = "kubernetes.io/metadata.name"
@@ -252,3 +252,17 @@ class Cluster:
 def resolved_policy_types(*, has_egress_rules: bool) -> tuple[Direction, ...]:
     """The meaning of an omitted or empty ``policyTypes``: always Ingress, and Egress only if there are egress rules."""
     return (Direction.INGRESS, Direction.EGRESS) if has_egress_rules else (Direction.INGRESS,)
+
+
+def one_way(policies: Iterable[NetworkPolicy], direction: Direction) -> tuple[NetworkPolicy, ...]:
+    """The same policies for one direction only, with the other open, so that each direction can be tested alone."""
+    return tuple(
+        replace(
+            policy,
+            policy_types=(direction,),
+            ingress=policy.rules(direction) if direction is Direction.INGRESS else (),
+            egress=policy.rules(direction) if direction is Direction.EGRESS else (),
+        )
+        for policy in policies
+        if direction in policy.policy_types
+    )

@@ -14,7 +14,7 @@ from sim.manifests.discover.servers import server_in
 from sim.servers.discovered.container import Container
 from sim.servers.discovered.inspection import Process
 from sim.servers.discovered.store import Store
-from sim.servers.kinds import OPERANDS, STORES
+from sim.servers.stores import OPERANDS, STORES
 from sim.verify.cluster.deployed import Deployed
 
 _PROGRAMS = sorted({name for store in STORES.values() if store.inspection for name in store.inspection.programs})

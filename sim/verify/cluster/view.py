@@ -26,7 +26,7 @@ from sim.backends.kubernetes.resources import (
 )
 from sim.errors import RigError
 from sim.manifests.discover.model import Service, ServicePort, Workload
-from sim.servers.kinds import OPERANDS
+from sim.servers.stores import OPERANDS
 from sim.topology.object_id import ObjectId
 
 CONTROLLERS = {resource.kind: resource for resource in (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, JOBS)}

@@ -17,7 +17,7 @@ from sim.manifests.discover.volumes import mounted_pvcs, node_bound_volume
 from sim.manifests.read.objects import GENERATED
 from sim.result import Replacement
 from sim.servers.discovered.container import Container
-from sim.servers.kinds import OPERANDS
+from sim.servers.stores import OPERANDS
 from sim.support.wording import listed
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.workloads import WORKLOADS

@@ -15,7 +15,7 @@ from sim.backends.kubernetes.ephemeral.storage import require_new_volumes
 from sim.backends.kubernetes.own_cluster import own_cluster
 from sim.backends.kubernetes.resources import NAMESPACES, name_of
 from sim.backends.kubernetes.shared.cluster import shared_cluster
-from sim.backends.preparing import read_topology_file
+from sim.topology.load import read_topology_file
 from sim.verify.context import Verification
 from sim.verify.deployment.confinement import namespaces_for
 from sim.verify.deployment.image_supply import images_under_way

@@ -16,7 +16,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.values import labels
-from sim.servers.kinds import OPERANDS
+from sim.servers.stores import OPERANDS
 from sim.topology.object_id import ObjectId
 from sim.verify.deployment import allow_list, confined_pods, confined_roles
 from sim.verify.deployment.adaptations import (

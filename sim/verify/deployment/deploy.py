@@ -12,7 +12,7 @@ from sim.backends.kubernetes.cache import Cache
 from sim.backends.kubernetes.probing.relay import relay_in
 from sim.backends.kubernetes.resources import NETWORK_POLICIES
 from sim.history import History
-from sim.record import HISTORY_FILE
+from sim.report.stored_files import HISTORY_FILE
 from sim.verify.checks.judge import Evidence
 from sim.verify.cluster import held_pods
 from sim.verify.cluster.deployed import Deployed

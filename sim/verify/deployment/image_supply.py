@@ -22,7 +22,7 @@ from sim.backends.kubernetes.resources import NODES
 from sim.history import Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.servers.discovered.container import parse_image
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.context import Verification
 from sim.verify.deployment.adaptations import Supply

@@ -8,7 +8,7 @@ from sim.backends.kubernetes.ephemeral.storage import Claim
 from sim.backends.kubernetes.resources import Object
 from sim.manifests.discover.inventory import Inventory
 from sim.servers.discovered.operand import Operand
-from sim.servers.kinds import OPERANDS
+from sim.servers.stores import OPERANDS
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at
 from sim.verify.deployment.adaptations import Supply, adapt, claim_templates_in, ephemeral_claims_in, mappings_in

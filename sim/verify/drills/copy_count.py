@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from sim.backends.control import HostLoad
+from sim.backends.containers.host_facts import HostLoad
 from sim.backends.kubernetes.inspection.machine_share import Footprint
 
 _MAX_COPIES = 6

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from sim.backends.control import HostLoad
+from sim.backends.containers.host_facts import HostLoad
 from sim.clock import Clock
 
 _POLL_S = 0.1

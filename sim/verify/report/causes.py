@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 
 from sim.report.groups import Alike, alike, precedence, short_name
 from sim.result import Place, Result, Rule, Severity, Step
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.support.wording import some
 from sim.verdict import Status
 from sim.verify.causes import edits

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.report.groups import short_name
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.support.settings.toml_text import toml_key, toml_value
 from sim.support.wording import counted, listed
 from sim.verify.checks.doubts.failure import TLS_ERROR, UNTRUSTED_CERTIFICATE

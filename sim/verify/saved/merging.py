@@ -10,7 +10,7 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.history import Observation
-from sim.record import TOPOLOGY_FILE, read_text
+from sim.report.stored_files import TOPOLOGY_FILE, read_text
 from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.support.wording import listed, some
 from sim.verdict import Status

@@ -12,7 +12,7 @@ from sim.manifests.discover.model import Workload
 from sim.servers.discovered.container import Container, Value, text_of
 from sim.servers.discovered.managed import Account
 from sim.servers.discovered.store import Store
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.support.settings.supply_settings import ServerSettings
 from sim.verify.supplied.guessing import MANAGED, Clues, KindGuess, guess_kind, store_named, stores_for_purpose
 from sim.verify.supplied.names import Role, read_name, words_of

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from sim.servers.discovered.managed import Managed
 from sim.servers.discovered.store import Store
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.verify.supplied.names import words_of
 
 MANAGED: Mapping[str, Managed] = {name: store.managed for name, store in STORES.items() if store.managed}

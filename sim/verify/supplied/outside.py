@@ -17,7 +17,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.placeholders import MADE_UP
 from sim.servers.discovered.managed import Account
 from sim.servers.discovered.store import Store
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.support.settings.supply_settings import ServerSettings
 from sim.verify.supplied.connections import Connection
 from sim.verify.supplied.guessing import MANAGED, MOST_COMMON_DATABASE, Clues, guess_kind

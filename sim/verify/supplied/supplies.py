@@ -16,7 +16,7 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.discover.supplied import SUPPLIED_NAMESPACE
 from sim.manifests.read.values import entries
 from sim.manifests.units.finding import Unit
-from sim.servers.kinds import SUPPLIED_KINDS
+from sim.servers.stores import SUPPLIED_KINDS
 from sim.support.redaction import GATE
 from sim.support.settings.journeys import texts_in
 from sim.support.settings.supply_settings import SupplySettings

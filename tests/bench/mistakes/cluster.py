@@ -18,8 +18,8 @@ import docker
 from sim.backends.kubernetes.lifecycle import ClusterSpec, start_cluster
 from sim.backends.kubernetes.nodes.images import prepare_for_nodes
 from sim.backends.kubernetes.running import RunningCluster
-from sim.backends.preparing import read_topology_file
 from sim.errors import RigError
+from sim.topology.load import read_topology_file
 from tests.bench.mistakes import browser
 from tests.bench.mistakes.applications import Manifest, ensure_image, image_of
 

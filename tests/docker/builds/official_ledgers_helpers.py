@@ -9,7 +9,7 @@ from sim.history import Outcome
 from sim.servers.discovered.container import Container, Value
 from sim.servers.discovered.login import Login
 from sim.servers.endpoint import Endpoint
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.support.waiting import poll
 from tests.docker.builds.single_server import started
 from tests.docker.deadlines import DEADLINE_S

@@ -11,7 +11,7 @@ from sim.errors import Refused
 from sim.servers.discovered.container import Value
 from sim.servers.discovered.usage import IdSearch
 from sim.servers.discovered.usage_access import LogLine, PodAccess
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from tests.docker.builds.official_persistence_helpers import published
 
 SEARCH = IdSearch(prefix="simab")

@@ -8,7 +8,7 @@ import pytest
 
 from sim.errors import Refused
 from sim.history import Outcome
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from tests.docker.builds.official_ledgers_helpers import ledger_on
 from tests.docker.builds.single_server import exit_and_log, output_of, user_of_server
 

@@ -13,7 +13,7 @@ from sim.history import Outcome
 from sim.servers.discovered.container import Container, Value
 from sim.servers.discovered.login import Credentials, Login
 from sim.servers.discovered.persistence import RunningPod
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.servers.web import http_request
 from tests.docker.builds.official_ledgers_helpers import ledger_on
 from tests.docker.builds.official_persistence_helpers import login_to, on_loopback, published, soon

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM, kept_stack
@@ -26,13 +26,13 @@ _TOO_FEW_CORES = 0.1
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     with kept_stack(tmp_path_factory.mktemp("state"), _STACK, "--only", _DATABASE) as found:
         yield found
 
 
 @contextmanager
-def _slowed(stack: LiveStack) -> Iterator[None]:
+def _slowed(stack: DocumentedStack) -> Iterator[None]:
     """By its own CPU limit, which excuses nothing."""
     cores = stack.control.state(_DATABASE).cpu_limit_cores
     stack.control.limit(_DATABASE, cpu_cores=_TOO_FEW_CORES)
@@ -64,14 +64,16 @@ def test_a_healthy_server_passes(tmp_path: Path) -> None:
     assert result["verdict"] == "PASS", result["evidence"]
 
 
-def test_a_slow_server_fails_on_a_quiet_machine(stack: LiveStack, tmp_path: Path) -> None:
+def test_a_slow_server_fails_on_a_quiet_machine(stack: DocumentedStack, tmp_path: Path) -> None:
     with _slowed(stack):
         result = _measured(tmp_path)
     assert result["verdict"] == "FAIL", result["evidence"]
     assert any("the 99th percentile is above 1000 ms" in line for line in result["evidence"])
 
 
-def test_a_slow_server_is_undecided_after_three_attempts_beside_busy_loops(stack: LiveStack, tmp_path: Path) -> None:
+def test_a_slow_server_is_undecided_after_three_attempts_beside_busy_loops(
+    stack: DocumentedStack, tmp_path: Path
+) -> None:
     with _slowed(stack), _busy_loops(per_core=3):
         result = _measured(tmp_path)
     assert (result["verdict"], result["attempts"]) == ("UNKNOWN", 3), result["evidence"]

@@ -17,9 +17,10 @@ from pika.adapters.blocking_connection import BlockingChannel
 
 from sim.backends.containers.engine import connect
 from sim.backends.containers.lifecycle import start_stack
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.backends.containers.startup import Phase
-from sim.backends.preparing import StackOptions, prepare, read_topology_file
+from sim.backends.preparing import StackOptions, prepare
+from sim.topology.load import read_topology_file
 from sim.topology.plan.access import broker_secret
 from tests.docker.deadlines import DEADLINE_S
 
@@ -35,7 +36,7 @@ class _Silent:
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     """The shared servers alone: no service of ours may have prepared the ground."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
@@ -46,7 +47,7 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
 
 
 @pytest.fixture(scope="module")
-def as_(stack: LiveStack) -> Iterator[Callable[[str], pika.BlockingConnection]]:
+def as_(stack: DocumentedStack) -> Iterator[Callable[[str], pika.BlockingConnection]]:
     """A connection by a deployment's own user, one each."""
     node = stack.plan.of_kind("rabbitmq")[0]
     endpoint = stack.engine.endpoint(node.name, "amqp")
@@ -176,7 +177,7 @@ def test_a_question_is_answered_by_direct_reply(as_: Callable[[str], pika.Blocki
 
 @pytest.mark.usefixtures("emptied")
 def test_dead_letters_go_to_their_owner_and_strangers_to_the_unclaimed(
-    as_: Callable[[str], pika.BlockingConnection], stack: LiveStack
+    as_: Callable[[str], pika.BlockingConnection], stack: DocumentedStack
 ) -> None:
     """A rejected request ends with its service's; what names no service is kept all the same."""
     operator = as_("messages-broker-service").channel()
@@ -197,7 +198,7 @@ def test_dead_letters_go_to_their_owner_and_strangers_to_the_unclaimed(
         broker.delete_queue(probe)
 
 
-def test_a_cache_user_has_its_own_keys_and_no_others(stack: LiveStack) -> None:
+def test_a_cache_user_has_its_own_keys_and_no_others(stack: DocumentedStack) -> None:
     """Set and read below its prefix, also in a script; another's key, and every command that touches all, are refused.
 
     What clients' libraries say of themselves is let in.
@@ -226,7 +227,7 @@ def test_a_cache_user_has_its_own_keys_and_no_others(stack: LiveStack) -> None:
                 refused()
 
 
-def test_a_bucket_user_has_its_own_bucket_and_no_other(stack: LiveStack) -> None:
+def test_a_bucket_user_has_its_own_bucket_and_no_other(stack: DocumentedStack) -> None:
     """Put, get, list and pre-sign there; other buckets, new ones and policies are refused."""
     endpoint = stack.engine.endpoint("minio", "s3")
     secret = stack.secrets["SAV_SERVICE_S3_SECRET_KEY"]

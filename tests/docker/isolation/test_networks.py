@@ -9,10 +9,11 @@ import pytest
 from sim.backends.containers.engine import connect
 from sim.backends.containers.lifecycle import start_stack
 from sim.backends.containers.network.network_namespaces import NetworkNamespaces
-from sim.backends.containers.stack import LiveStack
-from sim.backends.preparing import StackOptions, prepare, read_topology_file
+from sim.backends.containers.stack import DocumentedStack
+from sim.backends.preparing import StackOptions, prepare
 from sim.errors import RigError
 from sim.scenario import Control
+from sim.topology.load import read_topology_file
 
 _TABLE = "table inet sim_test {\n  chain input { type filter hook input priority 0; }\n}\n"
 Way = Callable[[NetworkNamespaces, str], tuple[int, str]]
@@ -24,7 +25,7 @@ class _Silent:
 
 
 @pytest.fixture(scope="module")
-def stack() -> Iterator[LiveStack]:
+def stack() -> Iterator[DocumentedStack]:
     client = connect()
     order = prepare(client, read_topology_file(None), StackOptions(only=("redis",)), lambda _: None)
     with start_stack(client, order, _Silent()) as standing:
@@ -32,11 +33,11 @@ def stack() -> Iterator[LiveStack]:
 
 
 @pytest.fixture
-def networks(stack: LiveStack) -> NetworkNamespaces:
+def networks(stack: DocumentedStack) -> NetworkNamespaces:
     return stack.engine.networking.namespaces
 
 
-def test_what_is_set_there_is_there_and_nowhere_else(stack: LiveStack, networks: NetworkNamespaces) -> None:
+def test_what_is_set_there_is_there_and_nowhere_else(stack: DocumentedStack, networks: NetworkNamespaces) -> None:
     """Standard input is read; the engine's own NAT for names stays; the table is gone when it was deleted."""
     assert networks.run("redis", ("nft", "-f", "-"), _TABLE) == (0, "")
     code, listed = networks.run("redis", ("nft", "list", "ruleset"))
@@ -57,7 +58,7 @@ def test_a_program_that_fails_says_why(networks: NetworkNamespaces) -> None:
     assert "syntax error" in said
 
 
-def test_a_server_without_a_pod_is_the_rigs_error(stack: LiveStack) -> None:
+def test_a_server_without_a_pod_is_the_rigs_error(stack: DocumentedStack) -> None:
     """Named, with the next step."""
     with pytest.raises(RigError, match="has no pod"):
         stack.engine.networking.namespaces.run("nobody", ("true",))

@@ -19,14 +19,14 @@ from sim.backends.containers.network.policy_enforcement import MISSING
 from sim.backends.containers.pod.pod_containers import PodContainers
 from sim.backends.containers.pod.pods import PodEngine
 from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import LiveStack
-from sim.backends.preparing import StackOptions, prepare, read_topology_file
+from sim.backends.containers.stack import DocumentedStack
+from sim.backends.preparing import StackOptions, prepare
 from sim.backends.probing.model import NODE, Edge, Listener, Question, Reach
 from sim.history import History
 from sim.run.attempts import images_of
 from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence
-from sim.topology.load import load_topology
+from sim.topology.load import load_topology, read_topology_file
 from sim.topology.plan.model import ServerSpec
 from sim.topology.policy.objects import Direction, NetworkPolicy, Pod, Protocol
 from sim.verdict import Status, Verdict
@@ -46,7 +46,7 @@ class _Silent:
         """Nobody watches."""
 
 
-def _raise(**options: Any) -> Iterator[LiveStack]:
+def _raise(**options: Any) -> Iterator[DocumentedStack]:
     client = connect()
     wanted = StackOptions(only=("redis",), **options)
     with start_stack(client, prepare(client, read_topology_file(None), wanted, lambda _: None), _Silent()) as standing:
@@ -60,7 +60,7 @@ def seen_at_start() -> list[str]:
 
 
 @pytest.fixture(scope="module")
-def stack(seen_at_start: list[str]) -> Iterator[LiveStack]:
+def stack(seen_at_start: list[str]) -> Iterator[DocumentedStack]:
     create, make = PodEngine.create, PodContainers.server
     engines: list[PodEngine] = []
 
@@ -96,7 +96,9 @@ def _tcp(source: str, target: str, port: int = 80) -> Edge:
     return Edge(source, target, Protocol.TCP, port)
 
 
-def test_policies_are_there_before_the_server_and_outlive_it(stack: LiveStack, seen_at_start: Sequence[str]) -> None:
+def test_policies_are_there_before_the_server_and_outlive_it(
+    stack: DocumentedStack, seen_at_start: Sequence[str]
+) -> None:
     """Nothing of a server, not its first packet, is ever outside its pod's policies."""
     assert seen_at_start
     assert all(_OWN_TABLE in tables for tables in seen_at_start)
@@ -109,7 +111,7 @@ def test_policies_are_there_before_the_server_and_outlive_it(stack: LiveStack, s
     assert before.count("comment") == after.count("comment") > 2
 
 
-def test_a_pod_that_is_shut_still_answers_the_node(stack: LiveStack) -> None:
+def test_a_pod_that_is_shut_still_answers_the_node(stack: DocumentedStack) -> None:
     """Kubelet's probes and the rig's own clients come from there: ready, and never started anew."""
     before = stack.control.state("redis").started_at
     with stack.control.network() as network:
@@ -124,7 +126,7 @@ def _reaches_node(network: EnginePodNetwork) -> Reach:
     return answer.reach
 
 
-def test_what_a_trial_put_in_force_is_taken_back(stack: LiveStack) -> None:
+def test_what_a_trial_put_in_force_is_taken_back(stack: DocumentedStack) -> None:
     """The stack's own policies again, to the letter."""
     listed = ("nft", "-s", "list", "table", "inet", _OWN_TABLE)  # without the counts
     before = stack.control.in_network("redis", listed)
@@ -134,7 +136,7 @@ def test_what_a_trial_put_in_force_is_taken_back(stack: LiveStack) -> None:
     assert stack.control.in_network("redis", listed) == before
 
 
-def _cache_edges(stack: LiveStack) -> Verdict:
+def _cache_edges(stack: DocumentedStack) -> Verdict:
     """The scenario as the rig plays it, on a stack of fewer servers than it asks for."""
     scenario = next(one for one in EDGES if one.name == "isolation/cache-edges")
     document, history = load_topology(), History()
@@ -143,7 +145,7 @@ def _cache_edges(stack: LiveStack) -> Verdict:
     return scenario.judge(Evidence(history.of(scenario.name), document, "development", images_of(stack.plan)))
 
 
-def test_deleted_policies_are_found_open_each_time_until_they_are_put_back(stack: LiveStack) -> None:
+def test_deleted_policies_are_found_open_each_time_until_they_are_put_back(stack: DocumentedStack) -> None:
     """A scenario measures what is there: it neither repairs the table before it probes nor behind its probes."""
     assert stack.engine.networking.changed_pods() == {}
     assert stack.control.in_network("redis", ("nft", "delete", "table", "inet", _OWN_TABLE))[0] == 0
@@ -158,7 +160,7 @@ def test_deleted_policies_are_found_open_each_time_until_they_are_put_back(stack
     assert _cache_edges(stack).status is Status.UNKNOWN, "all that is missing now is the rest of the platform"
 
 
-def test_a_rule_that_was_added_by_hand_is_measured_and_told(stack: LiveStack) -> None:
+def test_a_rule_that_was_added_by_hand_is_measured_and_told(stack: DocumentedStack) -> None:
     """The pod keeps it while visitors come and go."""
     rule = ("nft", "insert", "rule", "inet", _OWN_TABLE, "ingress", "tcp", "dport", "6379", "accept")
     assert stack.control.in_network("redis", rule)[0] == 0
@@ -167,7 +169,7 @@ def test_a_rule_that_was_added_by_hand_is_measured_and_told(stack: LiveStack) ->
     stack.engine.networking.restore()
 
 
-def test_visitors_come_and_go(stack: LiveStack) -> None:
+def test_visitors_come_and_go(stack: DocumentedStack) -> None:
     """Pods that no plan has, on the stack's network, ruled by its policies; nothing of them stays."""
     for _ in range(2):
         with stack.control.network([Pod("guest", "default", {"app": "guest"})]) as network:
@@ -178,7 +180,7 @@ def test_visitors_come_and_go(stack: LiveStack) -> None:
 
 
 @pytest.mark.parametrize("name", ["guest", "other"])
-def test_a_visitor_is_independent_of_the_pods_of_a_test_network(stack: LiveStack, name: str) -> None:
+def test_a_visitor_is_independent_of_the_pods_of_a_test_network(stack: DocumentedStack, name: str) -> None:
     """The test network outlives its scenario, and a later one may give its own pod the same name."""
     try:
         with stack.control.bare_network([Pod(name, "default"), Pod("peer", "default")]) as separate:
@@ -189,7 +191,7 @@ def test_a_visitor_is_independent_of_the_pods_of_a_test_network(stack: LiveStack
         stack.control.release()
 
 
-def test_neither_the_engines_rules_nor_the_hosts_are_touched(stack: LiveStack) -> None:
+def test_neither_the_engines_rules_nor_the_hosts_are_touched(stack: DocumentedStack) -> None:
     """In the pod the engine's own address translation stays; on the host nothing changes at all."""
     listed = ("nft", "-s", "list", "table", "ip", "nat")
     before = stack.control.in_network("redis", listed)

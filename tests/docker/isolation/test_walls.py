@@ -17,16 +17,16 @@ from sim.scenarios.isolation.mutant import Mutant, play
 
 from sim.backends.containers.engine import connect
 from sim.backends.containers.lifecycle import start_stack
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.backends.containers.startup import Phase
-from sim.backends.preparing import StackOptions, prepare, read_topology_file
+from sim.backends.preparing import StackOptions, prepare
 from sim.checks.judging import judge
 from sim.checks.operations import ATTEMPT, MUTANT
 from sim.clock import SystemClock
 from sim.history import History, Observation, Outcome
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
-from sim.topology.load import load_topology
+from sim.topology.load import load_topology, read_topology_file
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Status
 
@@ -42,7 +42,7 @@ class _Silent:
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     """The shared servers and two databases: no service is needed to try what it may do."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
@@ -53,7 +53,7 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
             yield found
 
 
-def _context(stack: LiveStack) -> ScenarioContext:
+def _context(stack: DocumentedStack) -> ScenarioContext:
     clock = SystemClock()
     rng = random.Random(1)  # noqa: S311 - repeatable, not secret
     return ScenarioContext(
@@ -61,13 +61,13 @@ def _context(stack: LiveStack) -> ScenarioContext:
     )
 
 
-def _evidence(stack: LiveStack, observations: tuple[Observation, ...]) -> Evidence:
+def _evidence(stack: DocumentedStack, observations: tuple[Observation, ...]) -> Evidence:
     images: Mapping[str, ResolvedImage] = {server.image.component: server.image for server in stack.plan.servers}
     return Evidence(observations, _TOPOLOGY, "development", images)
 
 
 @pytest.mark.parametrize("scenario", _SHARED, ids=lambda scenario: scenario.name)
-def test_a_wall_stands(stack: LiveStack, scenario: Scenario) -> None:
+def test_a_wall_stands(stack: DocumentedStack, scenario: Scenario) -> None:
     """Every user and key does its work on the shared servers and nothing beside it; the control was seen both ways."""
     context = _context(stack)
     scenario.run(context)
@@ -75,7 +75,7 @@ def test_a_wall_stands(stack: LiveStack, scenario: Scenario) -> None:
     assert result.verdict is Status.PASS, (result.reason, result.evidence[:5])
 
 
-def test_too_wide_permissions_on_the_broker_are_found_and_nothing_is_lost(stack: LiveStack) -> None:
+def test_too_wide_permissions_on_the_broker_are_found_and_nothing_is_lost(stack: DocumentedStack) -> None:
     """An idle classic queue stays, a waiting message is not delivered, and a missing exchange is not created."""
     cluster, access, vhost = stack.servers.broker(), stack.servers.broker_access(), _TOPOLOGY.broker.vhost
     tried = [BrokerAttempt("delete-queue", "idle"), BrokerAttempt("consume", "waiting")]
@@ -97,7 +97,7 @@ def test_too_wide_permissions_on_the_broker_are_found_and_nothing_is_lost(stack:
         cluster.delete_queue("waiting")
 
 
-def test_a_databases_accounts_do_as_they_are_granted(stack: LiveStack) -> None:
+def test_a_databases_accounts_do_as_they_are_granted(stack: DocumentedStack) -> None:
     """Each statement is allowed or refused by the real server as its grants say, and leaves nothing behind."""
     context = _context(stack)
     before = stack.servers.sql(_DATABASE).accounts(), stack.servers.sql(_DATABASE).schemas()
@@ -115,7 +115,7 @@ def test_a_databases_accounts_do_as_they_are_granted(stack: LiveStack) -> None:
     assert (stack.servers.sql(_DATABASE).accounts(), stack.servers.sql(_DATABASE).schemas()) == before
 
 
-def test_no_mutant_of_the_shared_servers_survives(stack: LiveStack) -> None:
+def test_no_mutant_of_the_shared_servers_survives(stack: DocumentedStack) -> None:
     """Rules, permissions and policies loosened one at a time: each is noticed, and closed again."""
     context = _context(stack)
     makers = (mutants_broker.mutants, mutants_store.mutants, mutants_cache.mutants)
@@ -132,7 +132,7 @@ def _left_out(mutant: Mutant) -> bool:
     return mutant.name.startswith("broker: ") and owner not in {"orders-service", "messages-broker-service", "a"}
 
 
-def test_no_mutant_of_a_database_survives(stack: LiveStack) -> None:
+def test_no_mutant_of_a_database_survives(stack: DocumentedStack) -> None:
     """Grants and accounts added one at a time to one of two servers: each makes its check FAIL, and goes again."""
     context, control = _context(stack), _context(stack)
     mysql.canary(control)

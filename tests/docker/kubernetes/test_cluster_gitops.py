@@ -13,11 +13,11 @@ from sim.backends.kubernetes.gitops import asking
 from sim.backends.kubernetes.gitops.application import APPLICATIONS, NAMESPACE
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.under_test import BareCluster, ClusterAccess
-from sim.backends.preparing import read_topology_file
 from sim.cli.cluster import sync
 from sim.clock import SystemClock
 from sim.history import History
 from sim.scenario import ScenarioContext
+from sim.topology.load import read_topology_file
 
 _SHOWN = ("sync", "release", "extra", "replicas")
 

@@ -8,10 +8,10 @@ from sim.scenarios.kubernetes.table import ON_THE_API_SERVER
 
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.under_test import BareCluster, ClusterAccess
-from sim.backends.preparing import read_topology_file
 from sim.clock import SystemClock
 from sim.history import History
 from sim.scenario import Evidence, ScenarioContext
+from sim.topology.load import read_topology_file
 from sim.verdict import Status
 
 _ENVIRONMENT = "production"

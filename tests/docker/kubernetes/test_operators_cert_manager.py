@@ -17,13 +17,13 @@ from sim.backends.kubernetes.operators.real.cert_manager import OPERATOR, local_
 from sim.backends.kubernetes.resources import SECRETS, Object, name_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.under_test import BareCluster, ClusterAccess
-from sim.backends.preparing import read_topology_file
 from sim.clock import SystemClock
 from sim.errors import Refused
 from sim.history import History
 from sim.manifests.render.kustomize.entry import SOLVER
 from sim.scenario import Evidence, ScenarioContext
 from sim.support.waiting import poll
+from sim.topology.load import read_topology_file
 from sim.verdict import Status, Verdict
 
 _ENVIRONMENT = "production"

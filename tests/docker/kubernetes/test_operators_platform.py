@@ -22,10 +22,10 @@ from sim.backends.kubernetes.protocol import OPERATOR_PARTS
 from sim.backends.kubernetes.resources import DEPLOYMENTS, SECRETS, SERVICES, Object, name_of
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.under_test import ClusterAccess
-from sim.backends.preparing import read_topology_file
 from sim.clock import SystemClock
 from sim.errors import NotReady
 from sim.support.waiting import poll
+from sim.topology.load import read_topology_file
 from tests.docker.kubernetes.transcript import pasted
 from tests.docker.shared_cluster import skip_without_cluster
 

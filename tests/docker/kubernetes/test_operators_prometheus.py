@@ -12,10 +12,10 @@ from sim.backends.images.ensure import ensure_images
 from sim.backends.kubernetes.operators.real.prometheus_operator import OPERATOR
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.under_test import BareCluster, ClusterAccess
-from sim.backends.preparing import read_topology_file
 from sim.clock import SystemClock
 from sim.history import History
 from sim.scenario import Evidence, Scenario, ScenarioContext
+from sim.topology.load import read_topology_file
 from sim.verdict import Status, Verdict
 
 _ENVIRONMENT = "production"

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 
 import pytest
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from tests.docker.kept import kept_stack
 
 
 @pytest.fixture(scope="package")
-def platform(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def platform(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     """Taken down after this folder's last test: even when idle, its servers cost the other tests CPU time."""
     name = f"test-platform-{secrets.token_hex(3)}"
     with kept_stack(tmp_path_factory.mktemp("state"), name, "--with", "vault,acme-server") as stack:
@@ -20,7 +20,7 @@ def platform(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
 
 
 @pytest.fixture(scope="package")
-def gateway_url(platform: LiveStack) -> str:
+def gateway_url(platform: DocumentedStack) -> str:
     """Where the gateway listens on loopback."""
     server = platform.plan.of_kind("gateway")[0]
     endpoint = platform.engine.endpoint(server.name, "http")

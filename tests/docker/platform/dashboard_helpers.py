@@ -11,12 +11,12 @@ from contextlib import contextmanager
 
 import requests
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from tests.docker.deadlines import DEADLINE_S
 
 
 @contextmanager
-def page(stack: LiveStack, *options: str) -> Iterator[str]:
+def page(stack: DocumentedStack, *options: str) -> Iterator[str]:
     command = [sys.executable, "-m", "sim", "dashboard", "--stack", stack.id, *options]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
     try:

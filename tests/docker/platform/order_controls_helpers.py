@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.backends.images.recipe import context_tar
 from sim.checks.judging import judge
 from sim.clock import SystemClock
@@ -21,7 +21,7 @@ _CONTROLS = Path(__file__).parent / "controls"
 
 
 @contextmanager
-def started_as(platform: LiveStack, server: str, control: str) -> Iterator[None]:
+def started_as(platform: DocumentedStack, server: str, control: str) -> Iterator[None]:
     """The server from an image that also has ``control`` in it, until the block is left; then its own again."""
     client, tag = platform.engine.client, f"sim-control/{control.replace('_', '-')}:{platform.id}"
     spec = platform.plan.server(server)
@@ -38,7 +38,7 @@ def started_as(platform: LiveStack, server: str, control: str) -> Iterator[None]
         client.api.remove_image(tag, force=True)
 
 
-def played(stack: LiveStack, scenario: Scenario, seed: int) -> ScenarioResult:
+def played(stack: DocumentedStack, scenario: Scenario, seed: int) -> ScenarioResult:
     """``seed`` differs between drills of one name: what one sold keeps its names on the stack."""
     topology = parse_topology(stack.saved.topology, "the stack's topology")
     clock, history = SystemClock(), History()

@@ -19,7 +19,7 @@ import pika
 import requests
 
 from sim.backends.containers.pod.pod_containers import filled
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.services.contract import message
 from sim.services.contract.route import Route
 from sim.services.framework.service import Event, Transaction
@@ -45,7 +45,7 @@ class Shop:
     session: requests.Session = field(default_factory=requests.Session)
 
     @classmethod
-    def of(cls, platform: LiveStack, url: str) -> Shop:
+    def of(cls, platform: DocumentedStack, url: str) -> Shop:
         def environment(name: str) -> dict[str, str]:
             spec = platform.plan.server(name)
             given = {key: filled(value, platform.secrets) for key, value in spec.environment.items()}

@@ -6,7 +6,7 @@ import json
 import subprocess
 import sys
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 
@@ -14,12 +14,12 @@ _ALERT = "RabbitMQBacklog"
 _TIMEOUT_S = 180
 
 
-def _alerts(stack: LiveStack, *words: str) -> subprocess.CompletedProcess[str]:
+def _alerts(stack: DocumentedStack, *words: str) -> subprocess.CompletedProcess[str]:
     command = [sys.executable, "-m", "sim", "alerts", "--stack", stack.id, *words]
     return subprocess.run(command, check=False, capture_output=True, text=True, timeout=_TIMEOUT_S)
 
 
-def test_the_mail_of_an_alert_is_shown_as_text(platform: LiveStack) -> None:
+def test_the_mail_of_an_alert_is_shown_as_text(platform: DocumentedStack) -> None:
     """Of this alert alone; a name that no alert has is answered with one that there is."""
     manager = platform.servers.alertmanager(platform.plan.of_kind("alertmanager")[0].name)
     sink = platform.servers.alert_sink()

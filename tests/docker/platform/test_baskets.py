@@ -6,7 +6,7 @@ import uuid
 
 import pytest
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.services.baskets import event_handlers
 from sim.services.baskets.contents import count_change, lock, put, quantities
 from sim.services.contract.events import OrderPlaced, PostalAddress, PricedLine, ProductChanged
@@ -15,7 +15,7 @@ from tests.docker.platform.shopping import Shop, emitted, event, eventually
 
 
 @pytest.fixture(scope="module")
-def shop(platform: LiveStack, gateway_url: str) -> Shop:
+def shop(platform: DocumentedStack, gateway_url: str) -> Shop:
     return Shop.of(platform, gateway_url)
 
 

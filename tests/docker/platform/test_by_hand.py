@@ -9,20 +9,20 @@ import sys
 from pathlib import Path
 
 from sim.backends.containers import labels
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 
 _MANUAL = Path(__file__).parents[3] / "docs" / "reference" / "shop.md"
 _TIMEOUT_S = 600
 
 
-def _client_from_image(platform: LiveStack, kind: str, program: str) -> str:
+def _client_from_image(platform: DocumentedStack, kind: str, program: str) -> str:
     """A shell function that runs the server image's own client on the host's network, as if it were installed."""
     image = platform.plan.of_kind(kind)[0].image.reference
     run = f"docker run --rm --network host --label {labels.STACK}={platform.id} --entrypoint {program} {image}"
     return f'{program}() {{ {run} "$@"; }}'
 
 
-def test_the_shop_works_by_hand(platform: LiveStack, tmp_path: Path) -> None:
+def test_the_shop_works_by_hand(platform: DocumentedStack, tmp_path: Path) -> None:
     """Each command succeeds, and what a step shows is what the step before it did."""
     first, *blocks = re.findall(r"```sh\n(.*?)```", _MANUAL.read_text(encoding="utf-8"), re.DOTALL)
     assert first == "sim up\nsim seed\n"

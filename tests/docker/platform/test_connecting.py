@@ -13,7 +13,7 @@ import pymysql
 import redis
 import requests
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 
@@ -31,7 +31,7 @@ def _sim(*words: str, stdin: str = "") -> str:
     return done.stdout
 
 
-def test_ordinary_clients_connect_with_the_printed_variables(platform: LiveStack) -> None:
+def test_ordinary_clients_connect_with_the_printed_variables(platform: DocumentedStack) -> None:
     """As products-service: its rows, its keys, its bucket, its broker user."""
     given = json.loads(_sim("env", "products", "--stack", platform.id, "--format", "json"))
     with (
@@ -64,19 +64,19 @@ def test_ordinary_clients_connect_with_the_printed_variables(platform: LiveStack
     store.remove_object(given["AWS_BUCKET"], "connecting")
 
 
-def test_the_operator_signs_in_at_the_gateway(platform: LiveStack) -> None:
+def test_the_operator_signs_in_at_the_gateway(platform: DocumentedStack) -> None:
     given = json.loads(_sim("env", "--stack", platform.id, "--format", "json"))
     login = {"email": given["ADMIN_EMAIL"], "password": given["ADMIN_PASSWORD"]}
     assert requests.post(f"{given['GATEWAY_URL']}/api/auth/login", json=login, timeout=DEADLINE_S).status_code == 200
 
 
-def test_a_shell_logs_in_and_takes_a_pipe(platform: LiveStack) -> None:
+def test_a_shell_logs_in_and_takes_a_pipe(platform: DocumentedStack) -> None:
     said = _sim("shell", "--stack", platform.id, "orders-service-mysql", stdin="SELECT CURRENT_USER(), DATABASE();")
     assert said.splitlines()[1].split("\t") == ["orders_user@%", "orders_db"]
     assert _sim("shell", "--stack", platform.id, "redis", "PING").strip() == "PONG"
 
 
-def test_one_request_is_followed_through_all_logs_by_its_trace(platform: LiveStack) -> None:
+def test_one_request_is_followed_through_all_logs_by_its_trace(platform: DocumentedStack) -> None:
     """The gateway and the service that answered, and no line of another request."""
     given = json.loads(_sim("env", "--stack", platform.id, "--format", "json"))
     trace = "0af7651916cd43dd8448eb211c80319c"

@@ -6,7 +6,7 @@ import re
 
 import requests
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.platform.dashboard_helpers import page, until
 
@@ -22,7 +22,7 @@ _PARTS = (
 )
 
 
-def test_the_page_shows_the_stack_and_restarts_a_server(platform: LiveStack) -> None:
+def test_the_page_shows_the_stack_and_restarts_a_server(platform: DocumentedStack) -> None:
     with page(platform) as url:
         for part in _PARTS:
             until(f"{url}parts/{part}", lambda text: text.strip())

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from tests.docker.platform.browser import ENTER, ESCAPE, TAB, Browser, headless_chromium
 from tests.docker.platform.dashboard_helpers import page
 
@@ -22,7 +22,7 @@ _MARKUP = "<img src=x><b id=from-a-log>bold</b>"
 
 
 @pytest.fixture(scope="module")
-def served(platform: LiveStack, tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Browser, str]]:
+def served(platform: DocumentedStack, tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Browser, str]]:
     reports = str(tmp_path_factory.mktemp("reports"))
     with headless_chromium() as browser, page(platform, "--reports", reports) as url:
         yield browser, url
@@ -59,7 +59,9 @@ def test_page_fits_a_phone(served: tuple[Browser, str]) -> None:
     assert browser.script_errors() == []
 
 
-def test_log_is_opened_by_keyboard_and_its_markup_stays_text(served: tuple[Browser, str], platform: LiveStack) -> None:
+def test_log_is_opened_by_keyboard_and_its_markup_stays_text(
+    served: tuple[Browser, str], platform: DocumentedStack
+) -> None:
     """Focus returns to the button, although the list of servers was replaced while the log was open."""
     platform.servers.client("fluentbit").write("redis", f"{_MARKUP}\n")
     browser = _opened(served, _DESKTOP)
@@ -89,7 +91,7 @@ def test_part_that_is_fetched_once_is_fetched_again_after_a_lost_request(served:
     assert browser.value("part('network').asked") == fetches
 
 
-def test_the_first_screen_names_a_killed_database(served: tuple[Browser, str], platform: LiveStack) -> None:
+def test_the_first_screen_names_a_killed_database(served: tuple[Browser, str], platform: DocumentedStack) -> None:
     database = "orders-service-mysql"
     first = "document.querySelector('.problems li')"
     platform.control.kill(database)

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.cli.stack.welcome import welcome
 from sim.servers.traefik.certificate import authority_of
 from sim.support.waiting import poll
@@ -22,7 +22,7 @@ def _curl(command: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(["bash", "-c", command], capture_output=True, text=True, check=False, timeout=30)
 
 
-def test_the_printed_command_opens_the_shop_by_its_host_name(platform: LiveStack) -> None:
+def test_the_printed_command_opens_the_shop_by_its_host_name(platform: DocumentedStack) -> None:
     """With the stack's authority; without it the certificate is worth nothing."""
     secure = welcome(platform.id, platform.plan, platform.rows()).secure
     assert secure is not None
@@ -34,7 +34,7 @@ def test_the_printed_command_opens_the_shop_by_its_host_name(platform: LiveStack
     assert _curl(command.replace(f"{authority}\n", "")).returncode == _UNTRUSTED
 
 
-def _s_client(platform: LiveStack, host: str, authority: Path | None) -> subprocess.CompletedProcess[str]:
+def _s_client(platform: DocumentedStack, host: str, authority: Path | None) -> subprocess.CompletedProcess[str]:
     """One handshake that verifies chain and host name; without ``authority`` against the system's trust store."""
     where = platform.engine.endpoint("traefik", "https")
     command = ["openssl", "s_client", "-connect", f"{where.host}:{where.port}", "-servername", host]
@@ -44,7 +44,7 @@ def _s_client(platform: LiveStack, host: str, authority: Path | None) -> subproc
 
 @pytest.mark.parametrize("by_acme", [False, True])
 def test_openssl_accepts_the_same_certificate_as_the_scenarios(
-    platform: LiveStack, tmp_path: Path, *, by_acme: bool
+    platform: DocumentedStack, tmp_path: Path, *, by_acme: bool
 ) -> None:
     """Like them it refuses the certificate without its authority."""
     site = platform.servers.ingress()
@@ -70,13 +70,13 @@ def test_openssl_accepts_the_same_certificate_as_the_scenarios(
     assert "certificate verify failed" in refused.stderr
 
 
-def test_openssl_gets_no_certificate_for_an_unknown_host(platform: LiveStack) -> None:
+def test_openssl_gets_no_certificate_for_an_unknown_host(platform: DocumentedStack) -> None:
     refused = _s_client(platform, "sim-nobody.example.com", None)
     assert refused.returncode != 0
     assert "unrecognized name" in refused.stderr
 
 
-def test_a_ban_is_known_to_a_reset_and_lifted_by_hand(platform: LiveStack) -> None:
+def test_a_ban_is_known_to_a_reset_and_lifted_by_hand(platform: DocumentedStack) -> None:
     """By the command that the documentation names."""
     bans = platform.servers.settings("fail2ban")
     assert bans is not None

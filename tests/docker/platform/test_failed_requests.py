@@ -10,7 +10,7 @@ from sim.scenarios.observability import tracing
 
 from sim.actions.failed_requests.evidence import read_failures, read_signals
 from sim.actions.failed_requests.monitoring import record_signals
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.checks.judging import judge
 from sim.checks.operations import FAILED_REQUESTS
 from sim.clock import SystemClock
@@ -30,7 +30,7 @@ def _printed(*words: str) -> str:
 
 
 def test_a_failed_request_leads_to_its_trace_its_log_lines_and_the_boards(
-    platform: LiveStack, monkeypatch: pytest.MonkeyPatch
+    platform: DocumentedStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tracing, "_ARRIVAL_S", DEADLINE_S)
     topology = parse_topology(platform.saved.topology, "the stack's topology")

@@ -11,7 +11,7 @@ from sim.scenarios.limits.table import SCENARIOS as LIMITS
 from sim.scenarios.throughput.knee import Ladder, knee
 
 from sim.backends.containers import labels
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.checks.judging import judge
 from sim.clock import SystemClock
 from sim.history import History, Observation
@@ -40,7 +40,7 @@ RUN sed -i 's/{handler}/time.sleep(0.05); {handler}/' /srv/sim/services/framewor
 """
 
 
-def _played(stack: LiveStack, scenario: Scenario) -> tuple[ScenarioResult, tuple[Observation, ...]]:
+def _played(stack: DocumentedStack, scenario: Scenario) -> tuple[ScenarioResult, tuple[Observation, ...]]:
     topology = parse_topology(stack.saved.topology, "the stack's topology")
     clock, history = SystemClock(), History()
     ScenarioRunner(topology, stack, clock, 1, history, clock.now_s()).run([scenario], lambda *_: None)
@@ -50,7 +50,7 @@ def _played(stack: LiveStack, scenario: Scenario) -> tuple[ScenarioResult, tuple
 
 
 @contextmanager
-def _sleeping(stack: LiveStack, service: str) -> Iterator[None]:
+def _sleeping(stack: DocumentedStack, service: str) -> Iterator[None]:
     """The service as it is, but each of its handlers sleeps 50 ms before it answers."""
     client, base = stack.engine.client, stack.plan.server(service).image.reference
     recipe = _RECIPE.format(base=base, label=labels.STACK, stack=stack.id, handler=_HANDLER)
@@ -66,7 +66,7 @@ def _sleeping(stack: LiveStack, service: str) -> Iterator[None]:
         client.images.remove(tag, force=True)
 
 
-def test_fifty_milliseconds_of_sleep_in_one_service_are_found_by_name(platform: LiveStack) -> None:
+def test_fifty_milliseconds_of_sleep_in_one_service_are_found_by_name(platform: DocumentedStack) -> None:
     """At a rate that saturates nothing: its handlers take 50 ms, off the CPU, where the others take a few."""
     with _sleeping(platform, _SLEEPY):
         result, seen = _played(platform, knee(Ladder((12.0,), 6.0, refinements=0)))
@@ -78,7 +78,7 @@ def test_fifty_milliseconds_of_sleep_in_one_service_are_found_by_name(platform: 
     assert all(float(detail["handling_ms"]) >= 50 for detail in handled)
 
 
-def test_a_starved_database_is_named_and_a_sleeper_that_nobody_asks_is_not(platform: LiveStack) -> None:
+def test_a_starved_database_is_named_and_a_sleeper_that_nobody_asks_is_not(platform: DocumentedStack) -> None:
     """Its service's handlers wait, and the kernel says who held the database back; what no request meets slows none."""
     with _sleeping(platform, _UNASKED), _starved(platform, _STARVED):
         result, seen = _played(platform, knee(Ladder((12.0, 24.0), 6.0, refinements=0)))
@@ -90,7 +90,7 @@ def test_a_starved_database_is_named_and_a_sleeper_that_nobody_asks_is_not(platf
 
 
 @contextmanager
-def _starved(stack: LiveStack, server: str) -> Iterator[None]:
+def _starved(stack: DocumentedStack, server: str) -> Iterator[None]:
     """A hundredth of a core: a transaction takes more than the kernel gives it in one period."""
     before = stack.control.state(server).cpu_limit_cores
     stack.control.limit(server, cpu_cores=_LEAST_CORES)
@@ -101,7 +101,7 @@ def _starved(stack: LiveStack, server: str) -> Iterator[None]:
 
 
 @pytest.mark.parametrize("name", ["limits/mysql-stock", "limits/redis"])
-def test_limits_are_applied_for_real(platform: LiveStack, name: str) -> None:
+def test_limits_are_applied_for_real(platform: DocumentedStack, name: str) -> None:
     """256Mi kill a stock MySQL (contradiction C5) and leave Redis alone."""
     scenario = next(s for s in LIMITS if s.name == name)
     result, _ = _played(platform, scenario)

@@ -10,7 +10,7 @@ import pytest
 from sim.scenarios.observability.checks import logs as log_checks
 from sim.scenarios.observability.logs import SCENARIOS
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.support.waiting import poll
 from sim.verdict import Status
 from tests.docker.deadlines import DEADLINE_S
@@ -23,7 +23,7 @@ _MARK = "wanted-by-grep"
 
 
 @pytest.mark.parametrize("name", _BY_NAME)
-def test_the_claim_holds_on_real_servers(platform: LiveStack, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_claim_holds_on_real_servers(platform: DocumentedStack, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """All but how soon lines are found, which a run measures: here any time within the scenario's wait will do."""
     monkeypatch.setattr(log_checks, "FOUND_WITHIN_S", DEADLINE_S)
     scenario = _BY_NAME[name]
@@ -33,7 +33,7 @@ def test_the_claim_holds_on_real_servers(platform: LiveStack, name: str, monkeyp
     assert result.verdict is Status.PASS, (result.reason, result.evidence)
 
 
-def test_collected_lines_are_searched_from_the_command_line(platform: LiveStack) -> None:
+def test_collected_lines_are_searched_from_the_command_line(platform: DocumentedStack) -> None:
     """A stack trace is found by any of its lines, and by the level that it stands for."""
     platform.servers.client("fluentbit").write(
         "alert-sink", f"Traceback (most recent call last):\n  a()\nKeyError: {_MARK}\n"

@@ -25,7 +25,7 @@ from schemathesis.specs.openapi.checks import (
     status_code_conformance,
 )
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.services.catalogue import SERVICE_MODULES
 from sim.services.gateway.openapi import document
 from sim.services.gateway.published import published_routes
@@ -46,7 +46,7 @@ class Before:
     started: Mapping[str, str]
 
 
-def _tables(platform: LiveStack, shop: Shop) -> Mapping[str, Sequence[str]]:
+def _tables(platform: DocumentedStack, shop: Shop) -> Mapping[str, Sequence[str]]:
     found = {}
     for server in platform.plan.of_kind("service"):
         key = server.app.removesuffix("-service")
@@ -57,7 +57,7 @@ def _tables(platform: LiveStack, shop: Shop) -> Mapping[str, Sequence[str]]:
     return found
 
 
-def _started(platform: LiveStack) -> Mapping[str, str]:
+def _started(platform: DocumentedStack) -> Mapping[str, str]:
     return {server.name: platform.control.state(server.name).started_at for server in platform.plan.servers}
 
 
@@ -82,12 +82,12 @@ _NEWCOMERS = 6
 
 
 @pytest.fixture(scope="module")
-def shop(platform: LiveStack, gateway_url: str) -> Shop:
+def shop(platform: DocumentedStack, gateway_url: str) -> Shop:
     return Shop.of(platform, gateway_url)
 
 
 @pytest.fixture(scope="module", autouse=True)
-def before(platform: LiveStack, shop: Shop) -> Before:
+def before(platform: DocumentedStack, shop: Shop) -> Before:
     """How everything stood when this file's first test began."""
     return Before(_tables(platform, shop), _started(platform))
 
@@ -203,13 +203,13 @@ def _spoilt(value: Any, turn: Iterator[str]) -> Any:
     return value
 
 
-def test_nothing_was_dropped(before: Before, platform: LiveStack, shop: Shop) -> None:
+def test_nothing_was_dropped(before: Before, platform: DocumentedStack, shop: Shop) -> None:
     """After all of the above every service's tables are those there were, and administrators sign in."""
     assert _tables(platform, shop) == before.tables
     assert shop.administrator()
 
 
-def test_no_service_was_restarted_by_what_it_was_sent(before: Before, platform: LiveStack) -> None:
+def test_no_service_was_restarted_by_what_it_was_sent(before: Before, platform: DocumentedStack) -> None:
     """After all of the above every container still runs its first process, and every one is ready."""
     rows = {row.name: row.state for row in platform.rows()}
     assert set(rows.values()) == {"ready"}, rows

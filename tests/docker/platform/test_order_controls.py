@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 from sim.scenarios.failover import shop_drills
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.checks.blast_radius import BlastLimits
 from sim.scenario import Scenario
 from sim.verdict import Status
@@ -25,7 +25,9 @@ def _drill(name: str) -> Scenario:
     )
 
 
-def test_orders_announced_from_memory_are_lost_and_named(platform: LiveStack, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_orders_announced_from_memory_are_lost_and_named(
+    platform: DocumentedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Killed between commit and publication without an outbox: accepted, and neither delivered nor sold."""
     # What is lost never settles: wait only until the control has published all that the kill did not take.
     monkeypatch.setattr(shop_drills, "_SETTLED_S", 20.0)
@@ -35,7 +37,7 @@ def test_orders_announced_from_memory_are_lost_and_named(platform: LiveStack, mo
     assert any("has 0 deliveries" in line or "not confirmed" in line for line in result.evidence), result.evidence
 
 
-def test_orders_sold_again_on_redelivery_are_doubled_and_named(platform: LiveStack) -> None:
+def test_orders_sold_again_on_redelivery_are_doubled_and_named(platform: DocumentedStack) -> None:
     """Killed between commit and acknowledgement without an inbox: one order, two movements of stock."""
     with started_as(platform, "products-service", "sells_again"):
         result = played(platform, _drill("products"), seed=2)
@@ -43,7 +45,7 @@ def test_orders_sold_again_on_redelivery_are_doubled_and_named(platform: LiveSta
     assert any("moved stock 2 times" in line for line in result.evidence), result.evidence
 
 
-def test_the_same_drill_passes_on_the_services_as_they_are(platform: LiveStack) -> None:
+def test_the_same_drill_passes_on_the_services_as_they_are(platform: DocumentedStack) -> None:
     """What the controls fail is not the drill's own doing."""
     result = played(platform, _drill("products"), seed=3)
     assert result.verdict is Status.PASS, (result.reason, result.evidence)

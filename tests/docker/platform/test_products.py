@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 import pytest
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.services.contract.events import (
     Line,
     OrderCancelled,
@@ -24,7 +24,7 @@ from tests.docker.platform.shopping import Marks, Shop, emitted, event, eventual
 
 
 @pytest.fixture(scope="module")
-def shop(platform: LiveStack, gateway_url: str) -> Shop:
+def shop(platform: DocumentedStack, gateway_url: str) -> Shop:
     return Shop.of(platform, gateway_url)
 
 
@@ -144,7 +144,7 @@ def test_nothing_typed_breaks_the_catalogue(shop: Shop, admin: str, text: str) -
 
 
 def test_an_image_is_in_the_public_bucket_as_long_as_the_product_has_it(
-    shop: Shop, admin: str, platform: LiveStack
+    shop: Shop, admin: str, platform: DocumentedStack
 ) -> None:
     """A replaced one gets another URL and the old one is gone; what is no picture is refused."""
     sku = shop.product(admin)

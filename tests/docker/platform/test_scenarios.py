@@ -16,7 +16,7 @@ from sim.scenarios.platform.bad_messages import bad_messages
 from sim.scenarios.platform.commit_kills import orders_killed_at_commit
 from sim.scenarios.secrets import table as secrets
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.checks.judging import judge
 from sim.clock import SystemClock
 from sim.history import History
@@ -51,7 +51,7 @@ def stronger_faults(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(outages, "_KILLS", 6)
 
 
-def _played(stack: LiveStack, scenario: Scenario) -> ScenarioResult:
+def _played(stack: DocumentedStack, scenario: Scenario) -> ScenarioResult:
     topology = parse_topology(stack.saved.topology, "the stack's topology")
     clock, history = SystemClock(), History()
     ScenarioRunner(topology, stack, clock, 1, history, clock.now_s()).run([scenario], lambda *_: None)
@@ -82,7 +82,7 @@ _IN_THE_MAIN_JOB = {
         if name not in _IN_THE_MAIN_JOB
     ],
 )
-def test_the_claim_holds_on_real_servers(platform: LiveStack, name: str) -> None:
+def test_the_claim_holds_on_real_servers(platform: DocumentedStack, name: str) -> None:
     """PASS, with the services marked as stand-ins."""
     scenario = _SCENARIOS[name]
     result = _played(platform, replace(scenario, parameters={**scenario.parameters, **_LONGER.get(name, {})}))
@@ -90,7 +90,7 @@ def test_the_claim_holds_on_real_servers(platform: LiveStack, name: str) -> None
 
 
 @contextmanager
-def _permitted(stack: LiveStack, user: str, *patterns: str) -> Iterator[None]:
+def _permitted(stack: DocumentedStack, user: str, *patterns: str) -> Iterator[None]:
     """A broker user's rights, until the block is left."""
     node = stack.plan.of_kind("rabbitmq")[0]
     vhost = node.facts["vhost"]
@@ -103,7 +103,7 @@ def _permitted(stack: LiveStack, user: str, *patterns: str) -> Iterator[None]:
         assert stack.engine.execute(node.name, (*change, *before))[0] == 0
 
 
-def test_a_mighty_broker_user_breaks_the_contract(platform: LiveStack) -> None:
+def test_a_mighty_broker_user_breaks_the_contract(platform: DocumentedStack) -> None:
     """Least privilege is asked of the broker itself, and what is too much is named."""
     with _permitted(platform, "payments-service", ".*", ".*", ".*"):
         result = _played(platform, _SCENARIOS["contract/payments"])
@@ -111,7 +111,9 @@ def test_a_mighty_broker_user_breaks_the_contract(platform: LiveStack) -> None:
     assert any("may configure, write, read everything" in line for line in result.evidence)
 
 
-def test_a_service_that_hears_nothing_breaks_the_journey(platform: LiveStack, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_service_that_hears_nothing_breaks_the_journey(
+    platform: DocumentedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """With newsletters frozen an order's mail is never written: the journey fails at that step, by name."""
     # A run would name the frozen container, and not try the journey.
     monkeypatch.setattr(NeededServers, "record_down", lambda *_: False)

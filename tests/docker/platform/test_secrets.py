@@ -17,7 +17,7 @@ from sim.scenarios.secrets.sessions import as_operator, secret_sync
 
 from sim.backends.containers import labels
 from sim.backends.containers.saved import active_faults, state
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.backends.undo import ActiveFault
 from sim.clock import SystemClock
 from sim.history import History
@@ -41,7 +41,7 @@ def _sim(*words: str) -> str:
 
 
 @pytest.fixture
-def context(platform: LiveStack) -> ScenarioContext:
+def context(platform: DocumentedStack) -> ScenarioContext:
     """A context for calling single steps of a scenario."""
     topology = parse_topology(platform.saved.topology, "the stack's topology")
     rng = Random(1)  # noqa: S311 - reproducible, not secret
@@ -50,14 +50,14 @@ def context(platform: LiveStack) -> ScenarioContext:
     )
 
 
-def _cli(platform: LiveStack, token: str, *words: str, **variables: str) -> tuple[int, str]:
+def _cli(platform: DocumentedStack, token: str, *words: str, **variables: str) -> tuple[int, str]:
     """Run ``bao`` or ``vault`` in the store's container."""
     (vault,) = platform.plan.of_kind("vault")
     variables |= {"VAULT_ADDR": f"http://127.0.0.1:{vault.port('http').number}", "VAULT_TOKEN": token}
     return platform.engine.execute(vault.name, (vault.facts["program"], *words), variables)
 
 
-def test_the_stores_own_client_agrees_with_the_scenarios(platform: LiveStack, context: ScenarioContext) -> None:
+def test_the_stores_own_client_agrees_with_the_scenarios(platform: DocumentedStack, context: ScenarioContext) -> None:
     """Logged in with a service's AppRole, it reads what the service's Secret has, and nothing else."""
     secret_id = platform.secrets[login_secret("orders-service")]
     code, token = _cli(
@@ -74,7 +74,7 @@ def test_the_stores_own_client_agrees_with_the_scenarios(platform: LiveStack, co
     assert printed.strip() == platform.secrets["AUTH_SERVICE_MYSQL_PASSWORD"]
 
 
-def test_another_process_undoes_an_abandoned_rotation(platform: LiveStack, context: ScenarioContext) -> None:
+def test_another_process_undoes_an_abandoned_rotation(platform: DocumentedStack, context: ScenarioContext) -> None:
     """It has only the stored undo steps, and knows none of the new passwords."""
     rotation = Rotation.of(context, "products", ALL_SERVERS)
     fault = ActiveFault("credential rotation", tuple(rotation.pods), tuple(rotation.undo_steps()), "")
@@ -101,7 +101,7 @@ def test_another_process_undoes_an_abandoned_rotation(platform: LiveStack, conte
         assert as_operator(context).read(change.path) == {"username": change.old.user, "password": change.old.password}
 
 
-def _patterns(platform: LiveStack) -> list[str]:
+def _patterns(platform: DocumentedStack) -> list[str]:
     """Each secret's value; of one in PEM format, whose line breaks may be escaped, its first full line."""
     return [max(re.split(r"\n|\\n", value), key=len) for value in platform.secrets.values()]
 
@@ -112,7 +112,7 @@ def _containing(paths: Iterable[Path], patterns: list[str]) -> list[Path]:
     return [path for path, content in contents if any(pattern in content for pattern in wanted)]
 
 
-def test_no_secret_is_in_a_report_or_in_the_repository(platform: LiveStack, tmp_path: Path) -> None:
+def test_no_secret_is_in_a_report_or_in_the_repository(platform: DocumentedStack, tmp_path: Path) -> None:
     """The report is of scenarios that read every secret. The stack's private folder shows that the search works."""
     patterns = _patterns(platform)
     _sim("run", "secrets/own-only", "secrets/sync", "--reuse", "--stack", platform.id, "--report", str(tmp_path))
@@ -126,7 +126,7 @@ def test_no_secret_is_in_a_report_or_in_the_repository(platform: LiveStack, tmp_
     assert _containing(state.folder(platform.id).iterdir(), patterns)
 
 
-def test_no_secret_is_in_an_image(platform: LiveStack) -> None:
+def test_no_secret_is_in_an_image(platform: DocumentedStack) -> None:
     """In no file, setting or build step. A file planted in the container shows that the search works."""
     client, patterns = platform.engine.client, _patterns(platform)
     for image in sorted({server.image.reference for server in platform.plan.servers}):

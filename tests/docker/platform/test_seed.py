@@ -10,7 +10,7 @@ import sys
 import pytest
 
 from sim.actions.seeding.generate import generate
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from tests.docker.platform.shopping import Shop
 
 _TIMEOUT_S = 180
@@ -31,11 +31,11 @@ def seed(*options: str) -> tuple[int, str, str]:
 
 
 @pytest.fixture(scope="module")
-def shop(platform: LiveStack, gateway_url: str) -> Shop:
+def shop(platform: DocumentedStack, gateway_url: str) -> Shop:
     return Shop.of(platform, gateway_url)
 
 
-def test_a_shop_is_seeded_once(platform: LiveStack, shop: Shop) -> None:
+def test_a_shop_is_seeded_once(platform: DocumentedStack, shop: Shop) -> None:
     """Everything is there as generated; a second run changes nothing and says so; a larger one adds the rest."""
     options = ("--stack", platform.id, "--seed", str(_SEED), "--products", "10")
     code, out, err = seed(*options, "--json")
@@ -66,7 +66,7 @@ def test_a_shop_is_seeded_once(platform: LiveStack, shop: Shop) -> None:
     assert json.loads(out)["made"]["products"] == 2
 
 
-def test_bad_input_is_said_and_nothing_is_changed(platform: LiveStack) -> None:
+def test_bad_input_is_said_and_nothing_is_changed(platform: DocumentedStack) -> None:
     """Exit 2: a stack that is not there, a URL nobody answers at, a password that is not the administrator's."""
     for options in (
         ("--stack", "none-of-that-name"),

@@ -12,7 +12,7 @@ from sim.scenarios.observability import tracing
 from sim.scenarios.observability.checks import tracing as tracing_checks
 from sim.scenarios.observability.table import SCENARIOS
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.support.waiting import poll
 from sim.verdict import Status
 from tests.docker.deadlines import DEADLINE_S
@@ -22,7 +22,7 @@ _BY_NAME = {scenario.name.partition("/")[2]: scenario for scenario in SCENARIOS}
 
 
 @pytest.mark.parametrize("name", ["tracing-order", "tracing-broken-context", "tracing-delay"])
-def test_the_claim_holds_on_real_servers(platform: LiveStack, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_claim_holds_on_real_servers(platform: DocumentedStack, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """All but how soon spans are found, which a run measures."""
     monkeypatch.setattr(tracing, "FOUND_WITHIN_S", DEADLINE_S)
     monkeypatch.setattr(tracing, "_ARRIVAL_S", DEADLINE_S)
@@ -30,7 +30,7 @@ def test_the_claim_holds_on_real_servers(platform: LiveStack, name: str, monkeyp
     assert result.verdict is Status.PASS, (result.reason, result.evidence)
 
 
-def test_a_silent_collector_fails_no_request(platform: LiveStack, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_silent_collector_fails_no_request(platform: DocumentedStack, monkeypatch: pytest.MonkeyPatch) -> None:
     """Nor does one wait for it. A test beside this one may slow a window several times, a timeout far more."""
     monkeypatch.setattr(tracing_checks, "MOST_SLOWER", 10.0)
     result = played(platform, _BY_NAME["tracing-silent-collector"], seed=12)
@@ -38,14 +38,14 @@ def test_a_silent_collector_fails_no_request(platform: LiveStack, monkeypatch: p
     assert result.numbers["slower"] > 0
 
 
-def test_a_service_that_drops_the_context_is_named(platform: LiveStack) -> None:
+def test_a_service_that_drops_the_context_is_named(platform: DocumentedStack) -> None:
     with started_as(platform, "products-service", "drops_the_context"):
         result = played(platform, _BY_NAME["tracing-order"], seed=13)
     assert result.verdict is Status.FAIL
     assert any(line.startswith("products-service: no span") for line in result.evidence), result.evidence
 
 
-def test_a_trace_is_shown_by_its_id(platform: LiveStack, gateway_url: str) -> None:
+def test_a_trace_is_shown_by_its_id(platform: DocumentedStack, gateway_url: str) -> None:
     """An error's, too: the id stands in its body."""
     answer = requests.get(f"{gateway_url}/api/products/NO-SUCH", timeout=DEADLINE_S)
     assert answer.status_code == 404

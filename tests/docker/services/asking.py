@@ -17,7 +17,7 @@ import pika
 import pymysql
 import requests
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import kept_stack
 
@@ -37,7 +37,7 @@ def identity(email: str, *permissions: str) -> Mapping[str, Any]:
 class Stand:
     """One stack and one connection to its broker."""
 
-    stack: LiveStack
+    stack: DocumentedStack
     connection: pika.BlockingConnection
     channel: Any = field(init=False)
     _replies: dict[str, Answer] = field(default_factory=dict)

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from tests.docker.kept import SIM, kept_stack
 
 Sim = Callable[..., str]
@@ -16,14 +16,14 @@ _COMMAND_TIMEOUT_S = 600
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     """Removed before the next file's cluster starts, which needs the cores."""
     with kept_stack(tmp_path_factory.mktemp("state"), f"smoke-{secrets.token_hex(3)}") as started:
         yield started
 
 
 @pytest.fixture
-def sim(stack: LiveStack) -> Sim:  # noqa: ARG001 - the only stack of its state folder, so commands need not name it
+def sim(stack: DocumentedStack) -> Sim:  # noqa: ARG001 - the only stack of its state folder, so commands need not name it
     """Runs ``sim WORDS``, expects the exit code, and returns the standard output."""
 
     def run(*words: object, code: int = 0, stdin: str = "") -> str:

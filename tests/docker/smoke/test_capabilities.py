@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import requests
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.platform.dashboard_helpers import page, until
@@ -26,7 +26,7 @@ def _sql(sim: Sim, statements: str) -> list[str]:
     return sim("shell", _DATABASE, "--skip-column-names", stdin=statements).splitlines()
 
 
-def test_every_server_is_ready(sim: Sim, stack: LiveStack) -> None:
+def test_every_server_is_ready(sim: Sim, stack: DocumentedStack) -> None:
     servers = json.loads(sim("status", "--json"))["servers"]
     assert {one["name"]: one["state"] for one in servers} == {one.name: "ready" for one in stack.plan.servers}
 
@@ -48,7 +48,7 @@ def test_claims_hold_and_are_judged_alike_from_the_files(sim: Sim, patterns: tup
     assert json.loads(sim("judge", tmp_path / "latest", "--json"))["differences"] == []
 
 
-def test_a_drill_loses_nothing_and_leaves_a_runbook(sim: Sim, stack: LiveStack, tmp_path: Path) -> None:
+def test_a_drill_loses_nothing_and_leaves_a_runbook(sim: Sim, stack: DocumentedStack, tmp_path: Path) -> None:
     sim("drill", "broker-leader", "--on", stack.id, "--yes", "--seed", 1, "--report", tmp_path)
     verdicts = _verdicts(tmp_path)
     assert {name: verdict for name, (verdict, _) in verdicts.items()} == {"failover/broker-leader": "PASS"}, verdicts
@@ -66,7 +66,7 @@ def test_a_killed_server_fails_the_run_by_name_until_it_is_healed(sim: Sim, tmp_
     sim(*run)
 
 
-def test_a_seeded_shop_takes_load_and_a_request_has_its_trace(sim: Sim, stack: LiveStack) -> None:
+def test_a_seeded_shop_takes_load_and_a_request_has_its_trace(sim: Sim, stack: DocumentedStack) -> None:
     sim("seed", "--seed", 1, "--products", 5)
     url = json.loads(sim("env", "--format", "json"))["GATEWAY_URL"]
     trace = "0af7651916cd43dd8448eb211c80319c"
@@ -77,7 +77,7 @@ def test_a_seeded_shop_takes_load_and_a_request_has_its_trace(sim: Sim, stack: L
     assert (load["good"] > 0, load["errors"]) == (True, {}), load
 
 
-def test_the_dashboard_shows_the_servers(stack: LiveStack) -> None:
+def test_the_dashboard_shows_the_servers(stack: DocumentedStack) -> None:
     with page(stack) as url:
         until(f"{url}parts/servers", lambda text: _DATABASE in text)
 

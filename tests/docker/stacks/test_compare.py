@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.checks.comparison.judgement import FEWEST_REPEATS
 from sim.checks.comparison.model import Call
 from sim.verdict import Status
@@ -19,12 +19,12 @@ pytestmark = pytest.mark.alone
 
 
 @pytest.fixture
-def platform(tmp_path: Path) -> Iterator[LiveStack]:
+def platform(tmp_path: Path) -> Iterator[DocumentedStack]:
     with kept_stack(tmp_path, f"compare-{secrets.token_hex(3)}", "--only", SERVERS) as stack:
         yield stack
 
 
-def test_a_build_whose_requests_cost_more_is_called_and_the_service_is_as_it_was(platform: LiveStack) -> None:
+def test_a_build_whose_requests_cost_more_is_called_and_the_service_is_as_it_was(platform: DocumentedStack) -> None:
     """By its processor time, beside a neighbour that did not change, on whatever machine this is."""
     found = compared(platform, "works more", seed=1, repeats=FEWEST_REPEATS, worse=2)
     assert found.paired

@@ -9,12 +9,13 @@ import pytest
 from click.testing import CliRunner
 
 from sim.backends.containers.engine import connect
-from sim.backends.preparing import StackOptions, images_for, planner, read_topology_file
+from sim.backends.preparing import StackOptions, images_for, planner
 from sim.cli.runs.run import run
 from sim.clock import SystemClock
 from sim.manifests.render.compose import project_subnet
 from sim.record import read_record
 from sim.support.waiting import poll
+from sim.topology.load import read_topology_file
 from sim.verdict import Status
 from tests.compose_project import ComposeProject, compose_runner, write_project
 from tests.docker.deadlines import DEADLINE_S

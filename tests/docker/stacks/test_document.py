@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 from sim.scenarios.as_written import attachments, mysql, redis
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.backends.control import ContainerManifest, StockServer
 from sim.servers.endpoint import Exec
 from sim.servers.mysql.admin import LocalAdmin
@@ -33,7 +33,7 @@ _PASSWORD_HASH = re.compile(r" AS (0x\w+|'\*\w+')| #[0-9a-f]{64}")
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     with kept_stack(
         tmp_path_factory.mktemp("state"), f"document-{secrets.token_hex(3)}", "--only", _SERVERS
     ) as started:
@@ -49,7 +49,7 @@ def _comparable(settings: Mapping[str, str]) -> dict[str, str]:
     return found | {"requirepass": str(bool(found.get("requirepass")))}
 
 
-def _in_force(stack: LiveStack, server: str) -> Mapping[str, str]:
+def _in_force(stack: DocumentedStack, server: str) -> Mapping[str, str]:
     settings = stack.servers.settings(server)
     assert settings
     return settings.read()
@@ -65,7 +65,7 @@ def _output(stock: StockServer, *argv: str) -> str:
     return output
 
 
-def test_mysql_differs_only_as_declared(stack: LiveStack) -> None:
+def test_mysql_differs_only_as_declared(stack: DocumentedStack) -> None:
     topology = load_topology()
     server = stack.plan.server("auth-service-mysql")
     # The default value. It makes a local build initialise with the arguments, as the official image always does.
@@ -83,7 +83,7 @@ def test_mysql_differs_only_as_declared(stack: LiveStack) -> None:
     assert undeclared(stack.plan, server, _comparable(_in_force(stack, server.name)), documented) == ["max_connections"]
 
 
-def test_redis_differs_only_as_declared(stack: LiveStack) -> None:
+def test_redis_differs_only_as_declared(stack: DocumentedStack) -> None:
     server = stack.plan.server("redis")
     with stack.control.stock_server(server.name, redis.documented_manifest(cache_of(load_topology()).args)) as stock:
         assert stock.wait_until_ready(redis.PING).ready_s, stock.logs()
@@ -95,7 +95,7 @@ def test_redis_differs_only_as_declared(stack: LiveStack) -> None:
     assert undeclared(stack.plan, server, _comparable(_in_force(stack, server.name)), documented) == ["appendfsync"]
 
 
-def test_rabbitmq_differs_only_as_declared(stack: LiveStack) -> None:
+def test_rabbitmq_differs_only_as_declared(stack: DocumentedStack) -> None:
     """The stock node has the documented settings and those that the operator adds, but no peer discovery."""
     broker = load_topology().broker
     nodes = stack.plan.of_kind("rabbitmq")
@@ -127,7 +127,7 @@ def _anonymous_actions(policy: Mapping[str, Any]) -> str:
     return ",".join(sorted(grantees(policy).get("*", ())))
 
 
-def test_minio_differs_only_as_declared(stack: LiveStack) -> None:
+def test_minio_differs_only_as_declared(stack: DocumentedStack) -> None:
     """The stock server gets its buckets from the commands of the documented setup Job."""
     server = stack.plan.server("minio")
     password = secrets.token_hex(16)
@@ -158,7 +158,7 @@ def _contradictions_shown(reports: Path, *words: str) -> set[str]:
     return {result["contradiction"] for result in json.loads((reports / "latest/record.json").read_text())["scenarios"]}
 
 
-def test_the_damage_is_shown_and_a_kept_stack_keeps_its_data(stack: LiveStack, tmp_path: Path) -> None:
+def test_the_damage_is_shown_and_a_kept_stack_keeps_its_data(stack: DocumentedStack, tmp_path: Path) -> None:
     stack.servers.cache().set("session", "mine")
     started = {server.name: stack.control.state(server.name).started_at for server in stack.plan.servers}
     buckets = stack.servers.object_store().buckets()

@@ -14,7 +14,7 @@ from sim.scenarios.failover.checks.broker_drills import Promise
 
 from sim.actions.faults.kill import Kill
 from sim.actions.load.consuming import ConsumerSpec
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.checks.judging import judge
 from sim.checks.operations import PUBLISH, WRITE
 from sim.clock import SystemClock
@@ -39,7 +39,7 @@ _DOUBLED = tuple(f"m-{number:06d}" for number in range(30, _LAST_DOUBLED + 1))
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     """The broker's three nodes, the cache and two databases, up for this module, in a state folder of its own."""
     with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", _SERVERS) as found:
         yield found
@@ -59,7 +59,7 @@ class ForgetfulHistory(History):
             super().append(observation)
 
 
-def _played(stack: LiveStack, drill: Scenario, history: History | None = None) -> ScenarioResult:
+def _played(stack: DocumentedStack, drill: Scenario, history: History | None = None) -> ScenarioResult:
     topology = parse_topology(stack.saved.topology, "the stack's topology")
     clock, found = SystemClock(), history or History()
     ScenarioRunner(topology, stack, clock, 7, found, clock.now_s()).run([drill], lambda *_: None)
@@ -69,7 +69,7 @@ def _played(stack: LiveStack, drill: Scenario, history: History | None = None) -
 
 @pytest.mark.usefixtures("nothing_comes_late")
 def test_a_queue_turned_classic_fails_the_leaders_drill_and_names_the_lost(
-    stack: LiveStack, monkeypatch: pytest.MonkeyPatch
+    stack: DocumentedStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Same messages, same death, no copies: what was acknowledged and not yet consumed is gone, by its ids."""
     classic = {**broker_drills.MAIN_QUEUE_ARGUMENTS, "x-queue-type": "classic"}
@@ -86,7 +86,9 @@ def test_a_queue_turned_classic_fails_the_leaders_drill_and_names_the_lost(
 
 
 @pytest.mark.usefixtures("nothing_comes_late")
-def test_consumers_that_acknowledge_first_fail_their_drill(stack: LiveStack, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_consumers_that_acknowledge_first_fail_their_drill(
+    stack: DocumentedStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """What they had in hand when they died was acknowledged and never worked off."""
     monkeypatch.setattr(broker_drills, "ConsumerSpec", partial(ConsumerSpec, acknowledges_first=True))
     result = _played(stack, SCENARIOS["failover/consumer-dies"])
@@ -95,7 +97,7 @@ def test_consumers_that_acknowledge_first_fail_their_drill(stack: LiveStack, mon
 
 
 def test_a_cache_without_its_append_only_file_fails_its_drill(
-    stack: LiveStack, monkeypatch: pytest.MonkeyPatch
+    stack: DocumentedStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Entries acknowledged long before the death are gone with it, beyond the second that it may cost."""
     # Some must be older than the bound, also when the first are written seconds late.
@@ -107,7 +109,7 @@ def test_a_cache_without_its_append_only_file_fails_its_drill(
 
 
 def test_databases_that_write_their_log_once_a_second_fail_their_drill(
-    stack: LiveStack, monkeypatch: pytest.MonkeyPatch
+    stack: DocumentedStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Transactions that were committed in the last second before the death are gone with the process."""
     history = History()
@@ -137,7 +139,7 @@ def test_databases_that_write_their_log_once_a_second_fail_their_drill(
     assert result.numbers["lost"] > 0
 
 
-def test_a_ledger_that_forgets_and_a_message_sent_twice_are_caught(stack: LiveStack) -> None:
+def test_a_ledger_that_forgets_and_a_message_sent_twice_are_caught(stack: DocumentedStack) -> None:
     """No pass for a publisher whose count does not add up; what nobody sent and what came twice is counted."""
 
     def send_again(drill: Drill) -> None:

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.errors import Unreachable
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
@@ -22,7 +22,7 @@ STACK = "drills-test"
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     """The three nodes, up for this module, in a state folder of its own."""
     with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", "rabbitmq-cluster") as found:
         yield found
@@ -38,7 +38,7 @@ def drilled(name: str, reports: Path) -> tuple[subprocess.CompletedProcess[str],
     return done, found["scenarios"][0]
 
 
-def test_every_queue_of_the_definitions_has_a_replica_on_every_node(stack: LiveStack) -> None:
+def test_every_queue_of_the_definitions_has_a_replica_on_every_node(stack: DocumentedStack) -> None:
     """The first node imported them while it was alone; once the cluster is complete no node is irreplaceable."""
     broker = stack.servers.broker()
     assert broker.grow_quorum_queues() == ()
@@ -51,7 +51,7 @@ def test_every_queue_of_the_definitions_has_a_replica_on_every_node(stack: LiveS
     )
 
 
-def test_a_drill_on_a_stack_that_is_not_there_breaks_nothing(stack: LiveStack, tmp_path: Path) -> None:
+def test_a_drill_on_a_stack_that_is_not_there_breaks_nothing(stack: DocumentedStack, tmp_path: Path) -> None:
     """Exit code 2, the name that was asked for and one that is there; no run, no traceback."""
     command = [sys.executable, "-m", "sim", "drill", "broker-leader", "--on", "somewhere", "--yes"]
     done = subprocess.run([*command, "--report", str(tmp_path)], check=False, capture_output=True, text=True)
@@ -62,7 +62,7 @@ def test_a_drill_on_a_stack_that_is_not_there_breaks_nothing(stack: LiveStack, t
     assert active_faults.load(stack.id) == ()
 
 
-def test_a_drill_is_told_line_by_line_and_leaves_a_runbook(stack: LiveStack, tmp_path: Path) -> None:
+def test_a_drill_is_told_line_by_line_and_leaves_a_runbook(stack: DocumentedStack, tmp_path: Path) -> None:
     """The fault on and off, the verdict, a page for whoever is on call; nothing stays in force."""
     done, result = drilled("broker-minority-publisher", tmp_path)
     assert (done.returncode, result["verdict"]) == (0, "PASS"), (done.stderr, result["evidence"])
@@ -98,7 +98,7 @@ def test_the_brokers_own_logs_tell_who_led_while_nobody_who_asked_was_answered(t
     assert numbers["rto_ms"] >= leaderless_ms - numbers["rto_resolution_ms"]
 
 
-def test_with_khepri_a_minority_declares_nothing(stack: LiveStack, tmp_path: Path) -> None:
+def test_with_khepri_a_minority_declares_nothing(stack: DocumentedStack, tmp_path: Path) -> None:
     """The claim about RabbitMQ 4.3, shown on a cluster that was moved to that metadata store by its feature flag."""
     node = stack.servers.broker().nodes[0]
     if stack.plan.server(node).image.version_tuple < (3, 13):

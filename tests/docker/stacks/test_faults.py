@@ -27,7 +27,7 @@ from sim.actions.faults.rolling import Rolling
 from sim.actions.faults.terminate import Terminate
 from sim.actions.faults.zone_loss import ZoneLoss
 from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.clock import SystemClock
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
@@ -42,18 +42,18 @@ REDIS, EXPORTER = "redis", "node-exporter"
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     """A cache and an exporter, up for this module, in a state folder of its own."""
     with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", f"{REDIS},{EXPORTER}", "--no-policies") as found:
         yield found
 
 
 @pytest.fixture
-def context(stack: LiveStack) -> ScenarioContext:
+def context(stack: DocumentedStack) -> ScenarioContext:
     return context_on(stack, parse_topology(stack.saved.topology, "test"), SystemClock())
 
 
-def ready(stack: LiveStack) -> Callable[[str], bool]:
+def ready(stack: DocumentedStack) -> Callable[[str], bool]:
     return lambda server: stack.probe(stack.plan.server(server))() is None
 
 
@@ -61,7 +61,7 @@ def told(context: ScenarioContext) -> list[tuple[str, Outcome]]:
     return [(str(o.detail["phase"]), o.outcome) for o in context.history if o.op == "fault"]
 
 
-def connects(stack: LiveStack, one: str, other: str, port: int, within_s: float = DEADLINE_S) -> float | None:
+def connects(stack: DocumentedStack, one: str, other: str, port: int, within_s: float = DEADLINE_S) -> float | None:
     """Seconds a connection between two pods took to open; None when it did not in time."""
     script = (
         "import socket,sys,time\nt=time.monotonic()\n"
@@ -72,7 +72,7 @@ def connects(stack: LiveStack, one: str, other: str, port: int, within_s: float 
     return float(output) if code == 0 else None
 
 
-def connects_undelayed(stack: LiveStack, delay_s: float) -> bool:
+def connects_undelayed(stack: DocumentedStack, delay_s: float) -> bool:
     """Whether any connection opens faster than the delay, under which none could."""
 
     def is_faster() -> bool:
@@ -82,11 +82,11 @@ def connects_undelayed(stack: LiveStack, delay_s: float) -> bool:
     return poll(is_faster, stack.clock, deadline_s=DEADLINE_S)
 
 
-def rulesets(stack: LiveStack) -> str:
+def rulesets(stack: DocumentedStack) -> str:
     return "".join(stack.engine.in_network(server, ("nft", "list", "ruleset"))[1] for server in (REDIS, EXPORTER))
 
 
-def ended(stack: LiveStack, server: str) -> tuple[Fault, ...]:
+def ended(stack: DocumentedStack, server: str) -> tuple[Fault, ...]:
     asks = ready(stack)
     return (
         Kill(server, lambda: asks(server)),
@@ -100,7 +100,7 @@ def ended(stack: LiveStack, server: str) -> tuple[Fault, ...]:
 
 @pytest.mark.parametrize("number", range(6), ids=["kill", "terminate", "restart", "pause", "crash-loop", "zone-loss"])
 def test_what_ends_or_freezes_a_server_is_seen_and_healed(
-    stack: LiveStack, context: ScenarioContext, number: int
+    stack: DocumentedStack, context: ScenarioContext, number: int
 ) -> None:
     """Seen in force, seen healed, serving afterwards, and nothing left to be mended by anyone."""
     with ended(stack, REDIS)[number].inject(context) as effective:
@@ -111,7 +111,9 @@ def test_what_ends_or_freezes_a_server_is_seen_and_healed(
     assert active_faults.load(STACK) == ()
 
 
-def test_a_partition_cuts_both_ways_even_connections_that_stand(stack: LiveStack, context: ScenarioContext) -> None:
+def test_a_partition_cuts_both_ways_even_connections_that_stand(
+    stack: DocumentedStack, context: ScenarioContext
+) -> None:
     """Between the sides nothing passes; the host's published port still answers; afterwards all is as before."""
     before = rulesets(stack)
     assert connects(stack, EXPORTER, REDIS, 6379) is not None
@@ -125,7 +127,7 @@ def test_a_partition_cuts_both_ways_even_connections_that_stand(stack: LiveStack
     assert told(context) == [("inject", Outcome.OK), ("heal", Outcome.OK)]
 
 
-def test_a_one_way_partition_lets_the_other_way_through(stack: LiveStack, context: ScenarioContext) -> None:
+def test_a_one_way_partition_lets_the_other_way_through(stack: DocumentedStack, context: ScenarioContext) -> None:
     """Datagrams still arrive from the side that may send, none come from the one that may not."""
     listen = (
         "import socket,sys\ns=socket.socket(socket.AF_INET,socket.SOCK_DGRAM);s.bind(('',7777));"
@@ -150,7 +152,9 @@ def test_a_one_way_partition_lets_the_other_way_through(stack: LiveStack, contex
         assert hears(EXPORTER, REDIS, 3.0) == "silence"
 
 
-def test_latency_delays_what_arrives_also_on_connections_that_stand(stack: LiveStack, context: ScenarioContext) -> None:
+def test_latency_delays_what_arrives_also_on_connections_that_stand(
+    stack: DocumentedStack, context: ScenarioContext
+) -> None:
     """A connection from a peer takes 200 ms longer; the namespace keeps neither rule nor process afterwards."""
     before = rulesets(stack)
     with Latency((REDIS,), 0.2, peers=(EXPORTER,)).inject(context) as effective:
@@ -167,7 +171,7 @@ def test_latency_delays_what_arrives_also_on_connections_that_stand(stack: LiveS
 
 @pytest.mark.parametrize("number", range(2), ids=["loss", "bandwidth"])
 def test_what_drops_some_packets_is_counted_and_taken_away(
-    stack: LiveStack, context: ScenarioContext, number: int
+    stack: DocumentedStack, context: ScenarioContext, number: int
 ) -> None:
     """The counters show dropped packets; the rules are gone afterwards."""
     before = rulesets(stack)
@@ -178,7 +182,9 @@ def test_what_drops_some_packets_is_counted_and_taken_away(
     assert told(context) == [("inject", Outcome.OK), ("heal", Outcome.OK)]
 
 
-def test_squeezes_change_the_kernels_limits_and_give_them_back(stack: LiveStack, context: ScenarioContext) -> None:
+def test_squeezes_change_the_kernels_limits_and_give_them_back(
+    stack: DocumentedStack, context: ScenarioContext
+) -> None:
     """CPU and memory limits are as asked inside, as planned afterwards; a busy server is held back."""
     before = stack.engine.state(REDIS)
     with CpuSqueeze(REDIS, 0.02).inject(context) as effective:
@@ -202,7 +208,7 @@ def test_a_disk_that_may_be_the_hosts_is_not_filled(context: ScenarioContext) ->
     assert "may be the host's own disk" in injected.detail["evidence"]
 
 
-def test_a_rolling_image_change_goes_there_and_back(stack: LiveStack, context: ScenarioContext) -> None:
+def test_a_rolling_image_change_goes_there_and_back(stack: DocumentedStack, context: ScenarioContext) -> None:
     """Another digest inside, the plan's afterwards, on the same address."""
     before = stack.engine.state(REDIS).image_digest
     with Rolling((REDIS,), ready(stack), change_image=True).inject(context) as effective:
@@ -213,7 +219,7 @@ def test_a_rolling_image_change_goes_there_and_back(stack: LiveStack, context: S
     assert is_ready(stack, REDIS)
 
 
-def test_a_rig_killed_in_mid_fault_leaves_nothing_on_a_kept_stack(stack: LiveStack) -> None:
+def test_a_rig_killed_in_mid_fault_leaves_nothing_on_a_kept_stack(stack: DocumentedStack) -> None:
     """Its watchdog heals the partition and the pause; the stack stays."""
     script = (
         "import os,signal,sys,random\n"
@@ -239,7 +245,7 @@ def test_a_rig_killed_in_mid_fault_leaves_nothing_on_a_kept_stack(stack: LiveSta
     assert connects(stack, EXPORTER, REDIS, 6379) is not None
 
 
-def test_the_next_command_heals_what_a_rig_and_its_watchdog_left(stack: LiveStack) -> None:
+def test_the_next_command_heals_what_a_rig_and_its_watchdog_left(stack: DocumentedStack) -> None:
     """Both killed: what undoes the fault is on record, and whoever looks at the stack next applies it."""
     script = (
         "import os,signal\n"
@@ -260,7 +266,7 @@ def test_the_next_command_heals_what_a_rig_and_its_watchdog_left(stack: LiveStac
     assert "sim-delay" not in stack.engine.in_network(REDIS, ("cat", "/proc/net/unix"))[1]
 
 
-def test_a_fault_by_hand_stays_until_it_is_healed_by_hand(stack: LiveStack) -> None:
+def test_a_fault_by_hand_stays_until_it_is_healed_by_hand(stack: DocumentedStack) -> None:
     """``sim fault inject`` ends and its fault does not; the list shows it; ``heal`` mends it."""
 
     def sim(*arguments: str) -> subprocess.CompletedProcess[str]:
@@ -278,7 +284,7 @@ def test_a_fault_by_hand_stays_until_it_is_healed_by_hand(stack: LiveStack) -> N
     assert json.loads(sim("list", "--json").stdout)["in_force"] == []
 
 
-def test_the_names_of_servers_are_checked(stack: LiveStack) -> None:
+def test_the_names_of_servers_are_checked(stack: DocumentedStack) -> None:
     """A target the stack does not have is refused in one message, with exit code 2."""
     command = [sys.executable, "-m", "sim", "fault", "inject", "kill", "rediss", "--stack", stack.id]
     done = subprocess.run(command, check=False, capture_output=True, text=True)

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.clock import SystemClock
 from sim.support.waiting import poll
 from sim.testing.platform import Platform
@@ -18,33 +18,33 @@ from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import SIM, kept_stack
 
 
-def _sim(stack: LiveStack, *words: str) -> int:
+def _sim(stack: DocumentedStack, *words: str) -> int:
     return subprocess.run([*SIM, *words, "--stack", stack.id], check=False, timeout=DEADLINE_S).returncode
 
 
 class TestFaults:
     @pytest.fixture(scope="class")
     @staticmethod
-    def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+    def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
         with kept_stack(tmp_path_factory.mktemp("state"), "one-server-faults", "--only", "redis") as found:
             yield found
 
-    def test_latency_is_proved_from_the_host_and_slows_its_clients(self, stack: LiveStack) -> None:
+    def test_latency_is_proved_from_the_host_and_slows_its_clients(self, stack: DocumentedStack) -> None:
         with Platform(stack).faults.latency("redis", delay_s=0.1):
             began_s = time.monotonic()
             stack.servers.cache().set("key", "value")
             assert time.monotonic() - began_s >= 0.1
 
-    def test_loss_of_every_packet_cuts_off_the_host(self, stack: LiveStack) -> None:
+    def test_loss_of_every_packet_cuts_off_the_host(self, stack: DocumentedStack) -> None:
         with Platform(stack).faults.inject("loss", "redis", percent=100):
             assert not stack.control.ready("redis")
         stack.wait_ready("redis")
 
     @pytest.mark.parametrize("fault", ["loss --percent 0.1", "bandwidth --rate 1", "bandwidth --rate 100Mi"])
-    def test_boundary_value_takes_effect(self, stack: LiveStack, fault: str) -> None:
+    def test_boundary_value_takes_effect(self, stack: DocumentedStack, fault: str) -> None:
         assert _sim(stack, "fault", "inject", *fault.split(), "redis", "--for", "0s") == 0
 
-    def test_heal_takes_the_name_that_inject_took_and_rejects_a_typo(self, stack: LiveStack) -> None:
+    def test_heal_takes_the_name_that_inject_took_and_rejects_a_typo(self, stack: DocumentedStack) -> None:
         assert _sim(stack, "fault", "inject", "zone-loss", "zone-a") == 0
         assert _sim(stack, "fault", "heal", "rediss") == 2
         assert active_faults.load(stack.id)

@@ -9,10 +9,11 @@ from sim.scenarios.observability.pod_state import SCENARIOS
 
 from sim.backends.containers.engine import connect
 from sim.backends.containers.lifecycle import start_stack
-from sim.backends.containers.stack import LiveStack
-from sim.backends.preparing import StackOptions, prepare, read_topology_file
+from sim.backends.containers.stack import DocumentedStack
+from sim.backends.preparing import StackOptions, prepare
 from sim.servers.exposition import samples
 from sim.support.waiting import poll
+from sim.topology.load import read_topology_file
 from sim.verdict import Status
 from tests.docker.platform.order_controls_helpers import played
 from tests.docker.stacks.restarts_helpers import Silent
@@ -23,7 +24,7 @@ _REPORTED_S = 120.0
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
         client, options = connect(), StackOptions(only=(_KIND, "redis", "node-exporter"))
@@ -32,12 +33,12 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
 
 
 @pytest.mark.parametrize("name", ["restart", "readiness", "limits"])
-def test_pod_metrics_agree_with_the_engine(stack: LiveStack, name: str) -> None:
+def test_pod_metrics_agree_with_the_engine(stack: DocumentedStack, name: str) -> None:
     result = played(stack, _BY_NAME[name], seed=1)
     assert result.verdict is Status.PASS, (result.reason, result.evidence)
 
 
-def test_real_program_follows_its_api_through_a_replacement_of_that(stack: LiveStack) -> None:
+def test_real_program_follows_its_api_through_a_replacement_of_that(stack: DocumentedStack) -> None:
     """Its watches break, and it lists again. The metric is one that the stand-in does not have."""
     if stack.plan.server(_KIND).image.software != _KIND:
         pytest.skip(f"{_KIND} is built on request only: sim images ensure {_KIND} --from-source {_KIND}")

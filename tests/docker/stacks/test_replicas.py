@@ -10,7 +10,7 @@ import pytest
 from sim.backends.containers import labels
 from sim.backends.containers.network.policy_enforcement import MISSING
 from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.errors import Unreachable
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import kept_stack
@@ -21,25 +21,25 @@ APP = "redis"
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     """A cache alone, up for this module, in a state folder of its own."""
     with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", APP) as found:
         yield found
 
 
-def _containers(stack: LiveStack) -> set[str]:
+def _containers(stack: DocumentedStack) -> set[str]:
     found = stack.engine.client.api.containers(all=True, filters={"label": f"{labels.STACK}={STACK}"})
     return {name.lstrip("/") for c in found for name in c["Names"]}
 
 
-def _until_ready(stack: LiveStack, pod: str) -> None:
+def _until_ready(stack: DocumentedStack, pod: str) -> None:
     ends_s = time.monotonic() + DEADLINE_S
     while not stack.control.ready(pod):
         assert time.monotonic() < ends_s, stack.logs(pod)
         time.sleep(0.1)
 
 
-def test_pods_come_and_go(stack: LiveStack) -> None:
+def test_pods_come_and_go(stack: DocumentedStack) -> None:
     """Three are reserved, two are made and answer; one goes, then whatever is left; the first stays as it was."""
     before = _containers(stack)
     names = stack.control.reserve_pods(APP, 3)
@@ -63,7 +63,7 @@ def test_pods_come_and_go(stack: LiveStack) -> None:
     assert is_ready(stack, APP)
 
 
-def test_a_name_can_be_used_again(stack: LiveStack) -> None:
+def test_a_name_can_be_used_again(stack: DocumentedStack) -> None:
     """A replica that went may come back: another container, counted from nothing."""
     name = stack.control.reserve_pods(APP, 2)[1]
     try:
@@ -79,7 +79,7 @@ def test_a_name_can_be_used_again(stack: LiveStack) -> None:
         stack.control.release_pods(APP)
 
 
-def test_more_pods_leave_the_policies_as_they_were_found(stack: LiveStack) -> None:
+def test_more_pods_leave_the_policies_as_they_were_found(stack: DocumentedStack) -> None:
     """Deleted ones are not put back on the way, and what was in force is so again once the pods are gone."""
     networking = stack.engine.networking
     assert networking.changed_pods() == {}

@@ -10,10 +10,11 @@ import requests
 from sim.backends.containers import labels
 from sim.backends.containers.engine import connect
 from sim.backends.containers.lifecycle import start_stack
-from sim.backends.preparing import StackOptions, prepare, read_topology_file
+from sim.backends.preparing import StackOptions, prepare
 from sim.servers.exposition import samples
 from sim.services.alert_sink.memory import LIMIT, USED
 from sim.services.alert_sink.restarts import METRIC
+from sim.topology.load import read_topology_file
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.stacks.restarts_helpers import Silent
 

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED
 from sim.servers.object_store.setup import public_read
 from tests.docker.kept import SIM, kept_stack
@@ -21,11 +21,11 @@ STACK = "sabotage"
 _DATABASE, _NODE = "auth-service-mysql", "rabbitmq-cluster-server-2"
 _WITHIN_S = 30.0
 
-Breakage = Callable[[LiveStack], AbstractContextManager[None]]
+Breakage = Callable[[DocumentedStack], AbstractContextManager[None]]
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     """One service behind the ingress, with its stores, logs and traces, in a state folder of its own."""
     only = "auth,gateway,traefik,fail2ban,redis,minio,jaeger,log-agent"
     with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", only) as found:
@@ -39,19 +39,19 @@ def _run(reports: Path, *patterns: str) -> tuple[int, dict[str, Any]]:
     return code, json.loads((reports / "latest" / "record.json").read_text())
 
 
-def _execute(stack: LiveStack, server: str, *argv: str, **environment: str) -> str:
+def _execute(stack: DocumentedStack, server: str, *argv: str, **environment: str) -> str:
     code, said = stack.engine.execute(server, argv, environment)
     assert code == 0, said
     return said
 
 
-def _sql(stack: LiveStack, statement: str) -> None:
+def _sql(stack: DocumentedStack, statement: str) -> None:
     password = stack.secrets[stack.plan.server(_DATABASE).facts["root_password_secret"]]
     _execute(stack, _DATABASE, "mysql", "-uroot", "-e", statement, MYSQL_PWD=password)
 
 
 @contextmanager
-def _killed(server: str, stack: LiveStack) -> Iterator[None]:
+def _killed(server: str, stack: DocumentedStack) -> Iterator[None]:
     stack.control.kill(server)
     try:
         yield
@@ -62,7 +62,7 @@ def _killed(server: str, stack: LiveStack) -> Iterator[None]:
 
 
 @contextmanager
-def _paused(server: str, stack: LiveStack) -> Iterator[None]:
+def _paused(server: str, stack: DocumentedStack) -> Iterator[None]:
     stack.control.pause(server)
     try:
         yield
@@ -71,7 +71,7 @@ def _paused(server: str, stack: LiveStack) -> Iterator[None]:
 
 
 @contextmanager
-def _changed_in_sql(change: str, undo: str, stack: LiveStack) -> Iterator[None]:
+def _changed_in_sql(change: str, undo: str, stack: DocumentedStack) -> Iterator[None]:
     _sql(stack, change)
     try:
         yield
@@ -80,7 +80,7 @@ def _changed_in_sql(change: str, undo: str, stack: LiveStack) -> Iterator[None]:
 
 
 @contextmanager
-def _jail_stopped(stack: LiveStack) -> Iterator[None]:
+def _jail_stopped(stack: DocumentedStack) -> Iterator[None]:
     client = partial(_execute, stack, stack.plan.of_kind("fail2ban")[0].name, "fail2ban-client")
     client("stop", _JAIL)
     try:
@@ -91,7 +91,7 @@ def _jail_stopped(stack: LiveStack) -> Iterator[None]:
 
 
 @contextmanager
-def _bucket_made_public(stack: LiveStack) -> Iterator[None]:
+def _bucket_made_public(stack: DocumentedStack) -> Iterator[None]:
     store = stack.servers.object_store()
     before = store.policy("sav")
     store.set_policy("sav", public_read("sav"))
@@ -102,7 +102,7 @@ def _bucket_made_public(stack: LiveStack) -> Iterator[None]:
 
 
 @contextmanager
-def _guest_added(stack: LiveStack) -> Iterator[None]:
+def _guest_added(stack: DocumentedStack) -> Iterator[None]:
     _execute(stack, _NODE, "rabbitmqctl", "add_user", "guest", "guest")
     try:
         yield
@@ -111,7 +111,7 @@ def _guest_added(stack: LiveStack) -> Iterator[None]:
 
 
 @contextmanager
-def _cpu_limit_changed(stack: LiveStack) -> Iterator[None]:
+def _cpu_limit_changed(stack: DocumentedStack) -> Iterator[None]:
     before = stack.control.state("redis").cpu_limit_cores
     stack.control.limit("redis", cpu_cores=1.75)
     try:
@@ -152,7 +152,7 @@ _BROKEN: dict[str, tuple[Breakage, str, str]] = {
 """What is broken → how, the scenario that must fail, and what its reason must say. Those that leave traces are last."""
 
 
-def test_nothing_fails_before_anything_is_broken(stack: LiveStack, tmp_path: Path) -> None:
+def test_nothing_fails_before_anything_is_broken(stack: DocumentedStack, tmp_path: Path) -> None:
     """The stack was started with ``--only``: what is there is judged, and the rest is left out."""
     scenarios = [scenario for _, scenario, _ in _BROKEN.values()]
     code, record = _run(tmp_path, *scenarios, "conformance/servers-running", "platform/orders", "contract/orders")
@@ -162,7 +162,7 @@ def test_nothing_fails_before_anything_is_broken(stack: LiveStack, tmp_path: Pat
 
 
 @pytest.mark.parametrize("what", _BROKEN)
-def test_broken_thing_is_a_quick_fail_that_names_it(stack: LiveStack, tmp_path: Path, what: str) -> None:
+def test_broken_thing_is_a_quick_fail_that_names_it(stack: DocumentedStack, tmp_path: Path, what: str) -> None:
     broken, scenario, cause = _BROKEN[what]
     with broken(stack):
         code, record = _run(tmp_path, scenario)

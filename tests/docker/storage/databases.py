@@ -15,7 +15,7 @@ from sim.actions.backup.catalogue import read_catalogue
 from sim.actions.backup.content import read, store
 from sim.actions.backup.manifest import write_manifest
 from sim.actions.backup.places import FolderPlace
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.cli.data.backup_places import backup_key
 from sim.clock import SystemClock
 from sim.servers.mysql.backup.session import backticked, root_session
@@ -39,7 +39,7 @@ _SETTINGS = (
 
 @dataclass(frozen=True)
 class Server:
-    stack: LiveStack
+    stack: DocumentedStack
     name: str
 
     def sql(self, statements: str) -> list[tuple[str, ...]]:

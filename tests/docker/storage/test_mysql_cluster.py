@@ -14,7 +14,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from random import Random
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.clock import SystemClock
 from sim.errors import SimError
 from sim.services.contract.problem import Problem
@@ -30,7 +30,7 @@ _DEADLINE_S = 120.0
 
 
 @contextmanager
-def _service_database(stack: LiveStack) -> Iterator[Database]:
+def _service_database(stack: DocumentedStack) -> Iterator[Database]:
     """The orders service's connection pool with its own account, and its watcher as the service runs it."""
     facts, at = stack.plan.server(_ROUTER).facts, stack.engine.endpoint(_ROUTER, "mysql")
     password = stack.secrets[facts["orders_db.password_secret"]]

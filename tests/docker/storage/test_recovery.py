@@ -18,7 +18,7 @@ from sim.actions.faults.by_hand import context_on
 from sim.actions.load.probing import Question, probing
 from sim.actions.load.publishing import PublishSpec, pipelining
 from sim.actions.load.writing import Entries, writing
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.checks.blast_radius import KINDS
 from sim.checks.recovery import OperationTimeline, operation_timeline
 from sim.clock import SystemClock
@@ -41,7 +41,7 @@ _QUEUE, _TABLE, _PREFIX = "sim.recovery", "sim_recovery", "sim.recovery."
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     """One service with its database, the gateway, the broker, the store and the cache, up for this module.
 
     Without limits: the writes can take all of MinIO's 200m, and a throttled server stands still without any fault.
@@ -60,14 +60,14 @@ class Kind:
     load: Callable[[ScenarioContext], AbstractContextManager[object]]
 
 
-def _messages(stack: LiveStack) -> Kind:
+def _messages(stack: DocumentedStack) -> Kind:
     broker = stack.servers.broker()
     broker.declare_queue(_QUEUE, {})
     letters = PublishSpec("publish", _QUEUE, "m", broker_drills.RATE_PER_S)
     return Kind("publish", broker.nodes, lambda context: pipelining(context, broker.pipeline(1), letters))
 
 
-def _rows(stack: LiveStack) -> Kind:
+def _rows(stack: DocumentedStack) -> Kind:
     topology = parse_topology(stack.saved.topology, "the stack's topology")
     database = topology.databases["questions"]
     server = stack.servers.sql(database.deployment)
@@ -81,7 +81,7 @@ def _rows(stack: LiveStack) -> Kind:
     return Kind("row", (server.name,), load)
 
 
-def _entries(stack: LiveStack) -> Kind:
+def _entries(stack: DocumentedStack) -> Kind:
     cache = stack.servers.cache()
     entries = Entries(
         "entry", cache.name, "e", cache_and_store_crash._CACHE.rate_per_s, cache_and_store_crash._CACHE.writers
@@ -89,7 +89,7 @@ def _entries(stack: LiveStack) -> Kind:
     return Kind("entry", (cache.name,), lambda context: writing(context, entries, partial(cache.ledger_store, _PREFIX)))
 
 
-def _objects(stack: LiveStack) -> Kind:
+def _objects(stack: DocumentedStack) -> Kind:
     store = stack.servers.object_store()
     topology = parse_topology(stack.saved.topology, "the stack's topology")
     bucket = next(iter(topology.object_store.buckets)).name
@@ -101,7 +101,7 @@ def _objects(stack: LiveStack) -> Kind:
     )
 
 
-def _requests(stack: LiveStack) -> Kind:
+def _requests(stack: DocumentedStack) -> Kind:
     gateway = stack.servers.gateway()
     ask = partial(gateway.request, "GET", KINDS["questions"])
     questions = {"questions": Question(ask, shop_drills._WATCHED_PER_S, shop_drills._ASKERS, insists=True)}
@@ -114,7 +114,7 @@ def _serves_again(context: ScenarioContext, kind: Kind, still: Still) -> bool:
     )
 
 
-def _measure(stack: LiveStack, kind: Kind, rng: random.Random) -> tuple[Still, OperationTimeline] | None:
+def _measure(stack: DocumentedStack, kind: Kind, rng: random.Random) -> tuple[Still, OperationTimeline] | None:
     clock = SystemClock()
     context = context_on(stack, parse_topology(stack.saved.topology, "the stack's topology"), clock)
     with kind.load(context):
@@ -131,7 +131,7 @@ def _measure(stack: LiveStack, kind: Kind, rng: random.Random) -> tuple[Still, O
     return replace(still, from_s=still.from_s - context.origin_s, to_s=still.to_s - context.origin_s), found
 
 
-def _errors_s(stack: LiveStack, kind: Callable[[LiveStack], Kind]) -> list[float]:
+def _errors_s(stack: DocumentedStack, kind: Callable[[DocumentedStack], Kind]) -> list[float]:
     """By how much three outages of a drawn length were measured too long. Fails the test if three cannot be measured.
 
     A measurement does not count if answers stalled for longer than the promise without any fault, if the outage's true
@@ -154,7 +154,9 @@ def _errors_s(stack: LiveStack, kind: Callable[[LiveStack], Kind]) -> list[float
 
 
 @pytest.mark.parametrize("kind", [_rows, _entries, _objects])
-def test_a_known_outage_is_measured_to_twenty_milliseconds(stack: LiveStack, kind: Callable[[LiveStack], Kind]) -> None:
+def test_a_known_outage_is_measured_to_twenty_milliseconds(
+    stack: DocumentedStack, kind: Callable[[DocumentedStack], Kind]
+) -> None:
     """The median error of three counts."""
     errors_s = _errors_s(stack, kind)
     assert statistics.median(map(abs, errors_s)) <= _PROMISED_S, errors_s
@@ -162,7 +164,7 @@ def test_a_known_outage_is_measured_to_twenty_milliseconds(stack: LiveStack, kin
 
 @pytest.mark.parametrize(("kind", "recovery_s"), [(_messages, 0.1), (_requests, 0.05)])
 def test_an_outage_behind_a_broker_is_measured_too_long_by_no_more_than_its_recovery_and_twenty_milliseconds(
-    stack: LiveStack, kind: Callable[[LiveStack], Kind], recovery_s: float
+    stack: DocumentedStack, kind: Callable[[DocumentedStack], Kind], recovery_s: float
 ) -> None:
     """These do not serve again at once: a queue's members must see each other, and a gateway its broker."""
     errors_s = _errors_s(stack, kind)

@@ -10,8 +10,8 @@ import pytest
 
 from sim.backends.containers.engine import connect
 from sim.backends.containers.lifecycle import start_stack
-from sim.backends.containers.stack import LiveStack
-from sim.backends.preparing import StackOptions, prepare, read_topology_file
+from sim.backends.containers.stack import DocumentedStack
+from sim.backends.preparing import StackOptions, prepare
 from sim.scenarios import SCENARIOS
 from sim.servers.planning.connections import server_variables
 from sim.servers.redis_cluster.plan import KIND
@@ -19,7 +19,7 @@ from sim.services.framework import settings
 from sim.services.framework.cache import RedisCache
 from sim.services.framework.service import CacheGone
 from sim.support.waiting import poll
-from sim.topology.load import load_topology
+from sim.topology.load import load_topology, read_topology_file
 from sim.topology.plan.access import cache_users
 from sim.verdict import Status
 from tests.docker.deadlines import DEADLINE_S
@@ -31,7 +31,7 @@ _KEYS = tuple(f"key-{number}" for number in range(30))
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
         client, options = connect(), StackOptions(only=(KIND,))
@@ -39,12 +39,12 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
             yield started
 
 
-def test_replica_takes_over_and_an_empty_node_gets_the_shard_back(stack: LiveStack) -> None:
+def test_replica_takes_over_and_an_empty_node_gets_the_shard_back(stack: DocumentedStack) -> None:
     result = played(stack, SCENARIOS["recovery/redis-node-replaced"], seed=1)
     assert result.verdict is Status.PASS, (result.reason, result.evidence)
 
 
-def _service_s_cache(stack: LiveStack) -> RedisCache:
+def _service_s_cache(stack: DocumentedStack) -> RedisCache:
     """With a service's own user, and the nodes as ``sim env`` prints them."""
     user = cache_users(load_topology())[0]
     variables = server_variables(
@@ -57,7 +57,7 @@ def _service_s_cache(stack: LiveStack) -> RedisCache:
 
 
 def test_services_cache_uses_every_shard_before_and_after_a_master_is_killed(
-    stack: LiveStack, monkeypatch: pytest.MonkeyPatch
+    stack: DocumentedStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("sim.services.framework.cache._TIMEOUT_S", DEADLINE_S)
     cluster = stack.servers.client(stack.plan.of_kind(KIND)[0].name)

@@ -16,7 +16,7 @@ import pytest
 from sim.backends.containers.data import freshness
 from sim.backends.containers.engine import connect
 from sim.backends.containers.saved import active_faults, state
-from sim.backends.containers.stack import LiveStack, open_stack
+from sim.backends.containers.stack import DocumentedStack, open_stack
 from sim.errors import EXIT_BAD_INPUT, EXIT_PASS, EXIT_UNKNOWN, Unreachable
 from sim.servers.mysql.admin import LocalAdmin
 from sim.servers.mysql.settings import MySqlSettings
@@ -39,20 +39,20 @@ def sim(*words: str) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     """The service auth with all it needs, and the store, in a state folder of its own."""
     with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", "auth,minio") as found:
         yield found
 
 
-def rows(stack: LiveStack, statement: str) -> list[tuple[str, ...]]:
+def rows(stack: DocumentedStack, statement: str) -> list[tuple[str, ...]]:
     """Run by root at the database of auth, whose schema is ``{}`` in the statement; the rows it gave."""
     spec = stack.plan.server(DATABASE)
     password = stack.secrets[spec.facts["root_password_secret"]]
     return list(LocalAdmin(DATABASE, password, stack.engine.execute).rows(statement.format(spec.facts["schema"])))
 
 
-def spoil(stack: LiveStack) -> None:
+def spoil(stack: DocumentedStack) -> None:
     """Whatever people, scenarios and faults can leave behind.
 
     Rows deleted, added and changed, a table dropped and one added, numbers burnt; messages, queues, users, objects,
@@ -108,7 +108,7 @@ SPOILT = (
 """How a reset calls what :func:`loosen` did."""
 
 
-def loosen(stack: LiveStack) -> None:
+def loosen(stack: DocumentedStack) -> None:
     """What people change of a running stack without leaving any data behind."""
     assert stack.control.in_network("minio", ("nft", "delete", "table", "inet", "sim_policy"))[0] == 0
     stack.control.limit("redis", memory_bytes=0)
@@ -119,7 +119,7 @@ def loosen(stack: LiveStack) -> None:
     assert stack.engine.execute(NODE, ("rabbitmqctl", "set_vm_memory_high_watermark", "0.9"))[0] == 0
 
 
-def configured(stack: LiveStack) -> dict[str, Any]:
+def configured(stack: DocumentedStack) -> dict[str, Any]:
     """What servers are set to and kept in, each by its own word."""
     acl = stack.servers.cache_access().users()["auth-service"]
     return {
@@ -135,7 +135,7 @@ def configured(stack: LiveStack) -> dict[str, Any]:
     }
 
 
-def test_what_was_loosened_is_named_and_put_back(stack: LiveStack, before: dict[str, Any]) -> None:
+def test_what_was_loosened_is_named_and_put_back(stack: DocumentedStack, before: dict[str, Any]) -> None:
     """A widened user, a changed setting, a lifted limit, deleted policies: none of them is called fresh."""
     was = configured(stack)
     loosen(stack)
@@ -167,7 +167,7 @@ def test_what_an_earlier_sim_did_not_write_down_is_unknown() -> None:
     assert (told["fresh"], told["unknown"]) == (None, [DATABASE, "redis", "the broker"])
 
 
-def fresh_things(stack: LiveStack) -> dict[str, Any]:
+def fresh_things(stack: DocumentedStack) -> dict[str, Any]:
     """What was there when the stack came up, by each server's own protocol."""
     broker, store = stack.servers.broker(), stack.servers.object_store()
     tables = [name for (name,) in rows(stack, "SHOW TABLES FROM {}")]
@@ -185,7 +185,7 @@ def fresh_things(stack: LiveStack) -> dict[str, Any]:
     }
 
 
-def assert_fresh(stack: LiveStack, before: dict[str, Any]) -> None:
+def assert_fresh(stack: DocumentedStack, before: dict[str, Any]) -> None:
     now = fresh_things(stack)
     for what, was in before.items():
         assert now[what] == was, f"{what}: {_differing(was, now[what])}"
@@ -198,14 +198,14 @@ def _differing(was: Any, now: Any) -> Any:
 
 
 @pytest.fixture(scope="module")
-def before(stack: LiveStack) -> dict[str, Any]:
+def before(stack: DocumentedStack) -> dict[str, Any]:
     found = fresh_things(stack)
     assert found["admin"]
     assert not any(found["queues"].values())
     return found
 
 
-def test_everything_spoilt_is_as_it_was(stack: LiveStack, before: dict[str, Any]) -> None:
+def test_everything_spoilt_is_as_it_was(stack: DocumentedStack, before: dict[str, Any]) -> None:
     """Seeded rows are back with their ids and hashes, what was added is gone, whoever was broken is whole."""
     spoil(stack)
     done = sim("reset", "--stack", STACK, "--json")
@@ -227,7 +227,7 @@ def test_everything_spoilt_is_as_it_was(stack: LiveStack, before: dict[str, Any]
     assert stack.servers.object_store().versions("sav", "left/behind.txt") == ()
 
 
-def test_settings_are_the_same_whoever_reads_them(stack: LiveStack) -> None:
+def test_settings_are_the_same_whoever_reads_them(stack: DocumentedStack) -> None:
     """From outside the container, or by the servers' own programs: a stack may have been recorded either way."""
 
     def ctl(node: str, argv: Sequence[str], environment: Mapping[str, str]) -> tuple[int, str]:
@@ -241,7 +241,7 @@ def test_settings_are_the_same_whoever_reads_them(stack: LiveStack) -> None:
     assert broker.read() == RabbitSettings((NODE,), ctl, lambda _: None).read()
 
 
-def test_root_gets_the_same_answers_from_outside_the_container_as_inside(stack: LiveStack) -> None:
+def test_root_gets_the_same_answers_from_outside_the_container_as_inside(stack: DocumentedStack) -> None:
     facts, server = stack.plan.server(DATABASE).facts, stack.servers.sql(DATABASE)
     inside = LocalAdmin(DATABASE, stack.secrets[facts["root_password_secret"]], stack.engine.execute)
     assert server.grants(facts["user"]) == inside.grants(facts["user"], "%") != ()
@@ -254,7 +254,7 @@ def test_root_gets_the_same_answers_from_outside_the_container_as_inside(stack: 
         stack.engine.unpause(DATABASE)
 
 
-def test_a_changed_or_disabled_key_of_the_store_works_again_after_a_reset(stack: LiveStack) -> None:
+def test_a_changed_or_disabled_key_of_the_store_works_again_after_a_reset(stack: DocumentedStack) -> None:
     changed, disabled, *_ = users = bucket_users(load_topology())
     administration = stack.servers.client("minio").administration()
     administration.user_add(changed.name, "another-secret")
@@ -265,7 +265,7 @@ def test_a_changed_or_disabled_key_of_the_store_works_again_after_a_reset(stack:
         assert list_buckets("minio", endpoint, user.name, stack.secrets[user.secret_key_secret]) == (user.bucket,)
 
 
-def test_a_reset_of_a_fresh_stack_changes_nothing_and_says_so(stack: LiveStack, before: dict[str, Any]) -> None:
+def test_a_reset_of_a_fresh_stack_changes_nothing_and_says_so(stack: DocumentedStack, before: dict[str, Any]) -> None:
     """Twice is once. Within a terminal's width."""
     done = sim("reset", "--stack", STACK)
     assert done.returncode == EXIT_PASS, done.stderr
@@ -276,7 +276,7 @@ def test_a_reset_of_a_fresh_stack_changes_nothing_and_says_so(stack: LiveStack, 
 
 
 def test_a_reset_killed_half_way_is_finished_by_the_next(
-    stack: LiveStack, before: dict[str, Any], tmp_path: Path
+    stack: DocumentedStack, before: dict[str, Any], tmp_path: Path
 ) -> None:
     """Killed outright it lets nobody judge on that stack; the same command again makes it whole."""
     rows(stack, "DELETE FROM {}.users")
@@ -298,7 +298,7 @@ def test_a_reset_killed_half_way_is_finished_by_the_next(
     assert_fresh(stack, before)
 
 
-def test_what_cannot_be_reset_says_why(stack: LiveStack, tmp_path: Path) -> None:
+def test_what_cannot_be_reset_says_why(stack: DocumentedStack, tmp_path: Path) -> None:
     """A stack that is not there, one in use, one whose first state nobody wrote down: no traceback, a next step."""
     absent = sim("reset", "--stack", "elsewhere")
     assert (absent.returncode, "elsewhere" in absent.stderr) == (EXIT_BAD_INPUT, True)

@@ -17,7 +17,7 @@ from sim.backends.containers.engine import connect
 from sim.backends.containers.pod.pods import PodEngine
 from sim.backends.containers.resuming import resume
 from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import LiveStack, open_stack
+from sim.backends.containers.stack import DocumentedStack, open_stack
 from sim.backends.containers.startup import NoProgress
 from sim.servers.rabbitmq.balanced import balancer_address
 from sim.servers.web import http_request
@@ -51,7 +51,7 @@ def _variables() -> dict[str, str]:
     return json.loads(_sim("env", "--format", "json"))
 
 
-def _opened() -> LiveStack:
+def _opened() -> DocumentedStack:
     return open_stack(connect(), _NAME)
 
 

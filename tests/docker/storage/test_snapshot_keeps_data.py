@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from sim.backends.containers.engine import connect
-from sim.backends.containers.stack import LiveStack, open_stack
+from sim.backends.containers.stack import DocumentedStack, open_stack
 from sim.history import Outcome
 from sim.servers.ledger_store import LedgerStore
 from tests.docker.kept import SIM, kept_stack, removed_afterwards
@@ -31,12 +31,12 @@ def _sim(*words: object, exit_code: int = 0) -> str:
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     with kept_stack(tmp_path_factory.mktemp("state"), _NAME, "--only", f"redis,{_MYSQL}", "--with", "vault") as kept:
         yield kept
 
 
-def _ledgers(stack: LiveStack) -> list[LedgerStore]:
+def _ledgers(stack: DocumentedStack) -> list[LedgerStore]:
     schema = stack.plan.server(_MYSQL).facts["schema"]
     return [stack.servers.cache().ledger_store("mine"), stack.servers.sql(_MYSQL).ledger_store(schema, "mine")]
 
@@ -50,7 +50,7 @@ def _write(ledger: LedgerStore, acknowledged: list[str], stop: threading.Event) 
                 return
 
 
-def _missing(stack: LiveStack, acknowledged: list[list[str]]) -> list[set[str]]:
+def _missing(stack: DocumentedStack, acknowledged: list[list[str]]) -> list[set[str]]:
     missing = []
     for ledger, entries in zip(_ledgers(stack), acknowledged, strict=True):
         with closing(ledger):
@@ -59,7 +59,7 @@ def _missing(stack: LiveStack, acknowledged: list[list[str]]) -> list[set[str]]:
 
 
 def test_saves_lose_no_write_and_a_copy_has_the_earlier_ones_and_vaults_entries(
-    stack: LiveStack, tmp_path: Path
+    stack: DocumentedStack, tmp_path: Path
 ) -> None:
     _sim("shell", "--stack", _NAME, "vault", "kv", "put", "secret/mine", "word=kept")
     acknowledged: list[list[str]] = [[], []]
@@ -92,7 +92,7 @@ def test_saves_lose_no_write_and_a_copy_has_the_earlier_ones_and_vaults_entries(
         assert f"has the data of another stack: {_NAME}" in refusal
 
 
-def test_a_save_replaces_only_its_own_stacks_snapshot_unasked(stack: LiveStack, tmp_path: Path) -> None:
+def test_a_save_replaces_only_its_own_stacks_snapshot_unasked(stack: DocumentedStack, tmp_path: Path) -> None:
     file = tmp_path / "notes.txt"
     file.write_text("mine")
     assert "is no snapshot" in _sim("snapshot", "save", file, "--stack", stack.id, exit_code=2)

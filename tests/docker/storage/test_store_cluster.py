@@ -11,7 +11,7 @@ from random import Random
 
 import pytest
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.backends.images.ensure import ensure_images
 from sim.clock import SystemClock
 from sim.servers.object_store.s3.s3_connection import REGION
@@ -30,14 +30,16 @@ STACK = "store-cluster-test"
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LiveStack]:
+def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]:
     """Without CPU limits, which would only slow the nodes' starts."""
     ensure_images([KIND], say=print)
     with kept_stack(tmp_path_factory.mktemp("state"), STACK, "--only", KIND, "--limits", "none") as found:
         yield found
 
 
-def test_damaged_shards_are_rebuilt_and_then_read_with_two_other_nodes_down(stack: LiveStack, tmp_path: Path) -> None:
+def test_damaged_shards_are_rebuilt_and_then_read_with_two_other_nodes_down(
+    stack: DocumentedStack, tmp_path: Path
+) -> None:
     run = ("run", "recovery/store-shards-damaged", "--reuse", "--stack", stack.id, "--report", str(tmp_path))
     subprocess.run([sys.executable, "-m", "sim", *run], check=False)
     (result,) = json.loads((tmp_path / "latest" / "record.json").read_text())["scenarios"]
@@ -45,7 +47,7 @@ def test_damaged_shards_are_rebuilt_and_then_read_with_two_other_nodes_down(stac
     assert result["numbers"]["control_lost"] == result["numbers"]["control_acknowledged"]
 
 
-def test_bucket_client_of_a_service_works_after_its_node_is_killed(stack: LiveStack) -> None:
+def test_bucket_client_of_a_service_works_after_its_node_is_killed(stack: DocumentedStack) -> None:
     """The proxy is the Kubernetes Service: a new connection goes to the first node that runs."""
     nodes, user = [server.name for server in stack.plan.of_kind(KIND)], bucket_users(load_topology())[0]
 

@@ -20,7 +20,7 @@ import sim
 from sim.backends.containers.data import freshness
 from sim.backends.containers.data.resetting import record_contents
 from sim.backends.containers.engine import connect
-from sim.backends.containers.stack import LiveStack, open_stack
+from sim.backends.containers.stack import DocumentedStack, open_stack
 from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.servers.object_store.policies import public_read
@@ -64,12 +64,12 @@ def platform(shared: Platform) -> Platform:
 
 
 @pytest.fixture
-def stack(platform: Platform) -> LiveStack:
+def stack(platform: Platform) -> DocumentedStack:
     return open_stack(connect(), platform.name)
 
 
 @contextmanager
-def as_start_up(stack: LiveStack) -> Iterator[None]:
+def as_start_up(stack: DocumentedStack) -> Iterator[None]:
     """Within the block, the present contents count as those after start-up, as if a Job had made them."""
     original = freshness.load(stack.id)
     freshness.save(stack.id, record_contents(stack.servers, stack.plan, stack.set_up))
@@ -166,7 +166,7 @@ def test_same_migration_runs_in_two_tests(platform: Platform) -> None:
         ["SET PASSWORD = 'Another-1'"],
     ],
 )
-def test_schema_of_the_start_up_comes_back(platform: Platform, stack: LiveStack, statements: list[str]) -> None:
+def test_schema_of_the_start_up_comes_back(platform: Platform, stack: DocumentedStack, statements: list[str]) -> None:
     sql = session(platform)
     sql(*MIGRATION)
     before = schema(sql)
@@ -180,7 +180,7 @@ def test_schema_of_the_start_up_comes_back(platform: Platform, stack: LiveStack,
     assert sql("SELECT * FROM a_names") == [("top",), ("NEW",)]
 
 
-def test_sim_reset_restores_a_dropped_view_too(platform: Platform, stack: LiveStack) -> None:
+def test_sim_reset_restores_a_dropped_view_too(platform: Platform, stack: DocumentedStack) -> None:
     sql = session(platform)
     sql(*MIGRATION)
     with as_start_up(stack):
@@ -190,7 +190,9 @@ def test_sim_reset_restores_a_dropped_view_too(platform: Platform, stack: LiveSt
 
 
 @pytest.mark.parametrize(("count", "size_bytes"), [(200, 200_000), (1, 40_000_000), (3, 10)])
-def test_blobs_come_back_whatever_their_size(platform: Platform, stack: LiveStack, count: int, size_bytes: int) -> None:
+def test_blobs_come_back_whatever_their_size(
+    platform: Platform, stack: DocumentedStack, count: int, size_bytes: int
+) -> None:
     """In hex, the first two are longer than the server's packets."""
     sql = session(platform)
     sql("CREATE TABLE pictures (id INT AUTO_INCREMENT PRIMARY KEY, body LONGBLOB)", "CREATE TABLE users (id INT)")
@@ -202,7 +204,7 @@ def test_blobs_come_back_whatever_their_size(platform: Platform, stack: LiveStac
         assert (sql("SELECT id, CRC32(body) FROM pictures"), sql("SELECT * FROM users")) == (before, [])
 
 
-def test_json_with_decimals_and_dates_comes_back(platform: Platform, stack: LiveStack) -> None:
+def test_json_with_decimals_and_dates_comes_back(platform: Platform, stack: DocumentedStack) -> None:
     sql = session(platform)
     document = (
         "JSON_OBJECT('net', 1.50, 'a \"b\"', JSON_ARRAY(0.1e0, 12345678901234567890.10), 'on', DATE '2020-01-02')"
@@ -215,7 +217,7 @@ def test_json_with_decimals_and_dates_comes_back(platform: Platform, stack: Live
         assert sql("SELECT * FROM prices") == before
 
 
-def test_trigger_that_only_root_may_create_outlasts_a_reset(platform: Platform, stack: LiveStack) -> None:
+def test_trigger_that_only_root_may_create_outlasts_a_reset(platform: Platform, stack: DocumentedStack) -> None:
     sql, database = session(platform), platform.mysql(SERVICE).database
     server = stack.servers.sql(stack.plan.of_kind("mysql")[0].name)
     sql("CREATE TABLE names (id INT AUTO_INCREMENT PRIMARY KEY, name TEXT)", "INSERT INTO names (name) VALUES ('low')")
@@ -227,7 +229,7 @@ def test_trigger_that_only_root_may_create_outlasts_a_reset(platform: Platform, 
         assert sql("INSERT INTO names (name) VALUES ('high')", "SELECT name FROM names") == [("low",), ("HIGH",)]
 
 
-def test_what_cannot_be_restored_is_named(stack: LiveStack, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_what_cannot_be_restored_is_named(stack: DocumentedStack, monkeypatch: pytest.MonkeyPatch) -> None:
     """Redis cannot change its number of databases while it runs."""
     monkeypatch.setattr(resetting, "_DEADLINE_S", 0.0)
     fresh = freshness.load(stack.id)
@@ -281,7 +283,7 @@ def test_broker_connection_that_holds_something_is_closed_and_an_idle_one_stays(
     assert [idle.basic_get(queue, auto_ack=True)[2] for _ in range(2)] == [b"new", None]
 
 
-def test_connections_of_the_stacks_own_pods_are_spared(platform: Platform, stack: LiveStack) -> None:
+def test_connections_of_the_stacks_own_pods_are_spared(platform: Platform, stack: DocumentedStack) -> None:
     """The test's own address stands in for a pod's."""
     sql, channel = session(platform), channel_of(platform)
     address = sql("SELECT GET_LOCK('a', 0), USER()")[0][1].rpartition("@")[2]
@@ -379,13 +381,15 @@ def test_redis_that_locks_sim_out_comes_back(platform: Platform, command: tuple[
     assert cache(platform).keys() == [b"new"]
 
 
-def administered_store(stack: LiveStack) -> Minio:
+def administered_store(stack: DocumentedStack) -> Minio:
     facts = stack.plan.server("minio").facts
     keys = (stack.secrets[facts[fact]] for fact in ("access_key_secret", "secret_key_secret"))
     return s3_client(stack.engine.endpoint("minio", "s3"), next(keys), next(keys))
 
 
-def test_versions_and_tags_stay_if_untouched_and_come_back_as_they_were(platform: Platform, stack: LiveStack) -> None:
+def test_versions_and_tags_stay_if_untouched_and_come_back_as_they_were(
+    platform: Platform, stack: DocumentedStack
+) -> None:
     store, name = administered_store(stack), platform.bucket(SERVICE).name
     fill_bucket(store, name)
     untouched, rewritten = dump_bucket(store, name), dump_bucket(store, name, with_ids=False)
@@ -400,7 +404,7 @@ def test_versions_and_tags_stay_if_untouched_and_come_back_as_they_were(platform
         assert dump_bucket(store, name, with_ids=False) == rewritten
 
 
-def test_buckets_come_back(platform: Platform, stack: LiveStack) -> None:
+def test_buckets_come_back(platform: Platform, stack: DocumentedStack) -> None:
     store, name = administered_store(stack), platform.bucket(SERVICE).name
     owner, tags = stack.servers.object_store(), Tags()
     tags["colour"] = "red"

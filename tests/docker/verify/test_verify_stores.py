@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from tests.docker.kept import SIM
 from tests.docker.server_samples import PASSWORD, SAMPLES
 from tests.docker.shared_cluster import skip_without_cluster

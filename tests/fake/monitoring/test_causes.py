@@ -9,7 +9,7 @@ import pytest
 from sim.scenarios.platform.last_items import last_items
 
 from sim.backends.interface import FoundStack
-from sim.backends.preparing import StackOptions, TopologyFile
+from sim.backends.preparing import StackOptions
 from sim.backends.table import BACKENDS
 from sim.not_checked import NotChecked
 from sim.record import LeftOut
@@ -17,6 +17,7 @@ from sim.run.placement import assign, places_for
 from sim.run.selection import select
 from sim.scenario import Scenario, ScenarioContext
 from sim.scenarios import SCENARIOS
+from sim.topology.load import TopologyFile
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, plan, topology
 

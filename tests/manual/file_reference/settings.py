@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from sim.checks.run_rules import GIVEN_UP, UNTESTED
-from sim.servers.kinds import SUPPLIED_KINDS
+from sim.servers.stores import SUPPLIED_KINDS
 from sim.support.settings.accepted_keys import ENTRY_KEYS
 from sim.support.settings.deployments import DEPLOYMENT_KEYS, RELEASE_KEYS
 from sim.support.settings.image_build import BUILD_KEYS

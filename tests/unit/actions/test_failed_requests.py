@@ -15,7 +15,6 @@ from sim.actions.failed_requests import collecting
 from sim.actions.failed_requests.access_log import failed_answers, sample_failures
 from sim.actions.failed_requests.evidence import FailedRequest, FailedRequests, Line, as_observation, read_failures
 from sim.actions.failed_requests.monitoring import Watched, signals
-from sim.backends.preparing import TopologyFile
 from sim.checks.blast_radius import KINDS
 from sim.checks.operations import FAILED_REQUESTS
 from sim.clock import SteppedClock
@@ -29,7 +28,7 @@ from sim.scenario import Scenario, ScenarioContext
 from sim.servers.planning.pods import build_plan
 from sim.topology.boards.grafana import board_documents
 from sim.topology.boards.time_series import TimeSeries
-from sim.topology.load import topology_text
+from sim.topology.load import TopologyFile, topology_text
 from sim.verdict import Status, passed
 from tests.memory.images import fake_images
 from tests.memory.platform import FakePlatform

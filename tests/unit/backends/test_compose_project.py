@@ -12,12 +12,13 @@ from sim.backends.compose.backend import Compose
 from sim.backends.compose.project import ComposeProject, find_project
 from sim.backends.compose.stack import ComposeControl, ComposeStack
 from sim.backends.interface import FoundStack
-from sim.backends.preparing import StackOptions, TopologyFile
+from sim.backends.preparing import StackOptions
 from sim.errors import BadInput, RigError
 from sim.not_checked import NotChecked
 from sim.run.placement import assign, places_for
 from sim.scenarios import SCENARIOS
 from sim.servers.endpoint import Endpoint
+from sim.topology.load import TopologyFile
 from sim.topology.plan.compose_labels import ENVIRONMENT_LABEL, IMAGE_LABEL, image_label
 from sim.topology.plan.model import PLACEHOLDER, Plan
 from tests.unit.samples.topologies.plan_sample import packaged, plan

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.preparing import StackOptions, TopologyFile
+from sim.backends.preparing import StackOptions
 from sim.backends.reset_report import Reset, Restored
 from sim.checks.judging import judge
 from sim.checks.operations import RESET, RIG_FAULT
@@ -20,7 +20,7 @@ from sim.report.run.resets import resets
 from sim.run.execution import Run
 from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.topology.load import topology_text
+from sim.topology.load import TopologyFile, topology_text
 from sim.verdict import Status, Verdict, passed
 from tests.memory.backend import fake_stack
 from tests.memory.platform import FakePlatform

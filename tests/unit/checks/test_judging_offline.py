@@ -16,7 +16,8 @@ from sim.checks.closing import closed, verdict_of
 from sim.checks.judging import grouped, judge_history, judge_run
 from sim.errors import BadInput
 from sim.history import History, Observation, Outcome
-from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, ImageRow, Record
+from sim.record import RECORD_FILE, ImageRow, Record
+from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.report.write import write_run
 from sim.scenario import Evidence, Scenario
 from sim.topology.load import load_topology, topology_text

@@ -14,7 +14,8 @@ import pytest
 
 from sim.checks.closing import closed
 from sim.checks.judging import judge, judge_run
-from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, parse_record
+from sim.record import RECORD_FILE, Record, parse_record
+from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.scenario import Evidence
 from sim.scenarios import SCENARIOS
 from sim.topology.load import parse_topology

@@ -15,8 +15,9 @@ from sim.checks.judging import judge_history, judge_run
 from sim.cli.runs.judge import judge
 from sim.errors import BadInput
 from sim.history import History, Observation, Outcome
-from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE
+from sim.record import RECORD_FILE
 from sim.report.folders import point_latest
+from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.report.write import write_run
 from sim.scenario import Evidence, Scenario
 from sim.topology.load import load_topology, topology_text

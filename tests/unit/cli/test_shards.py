@@ -15,7 +15,8 @@ from click.testing import CliRunner, Result
 from sim.cli.runs.judge import judge
 from sim.cli.runs.run import run
 from sim.errors import BadInput
-from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, Record, Shard, read_record
+from sim.record import RECORD_FILE, Record, Shard, read_record
+from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.report.summary import leaves_verdict_to_others
 from sim.verdict import Fidelity, Status
 

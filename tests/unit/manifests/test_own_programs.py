@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from sim.backends.preparing import available_kinds, read_topology_file
+from sim.backends.preparing import available_kinds
 from sim.errors import BadInput
 from sim.manifests.render.compose import render_compose
 from sim.manifests.render.kustomize.own_programs import host_name_services
@@ -17,7 +17,7 @@ from sim.manifests.render.kustomize.services import service_objects, service_sec
 from sim.run.selection import applicable
 from sim.scenarios import scenarios_for
 from sim.servers.planning.connections import service_variables
-from sim.topology.load import load_topology, parse_topology, topology_text
+from sim.topology.load import load_topology, parse_topology, read_topology_file, topology_text
 from sim.topology.marked_yaml import plain_yaml, read_marked
 from sim.topology.plan.access import broker_users
 from sim.topology.plan.model import ReadinessCheck

@@ -16,7 +16,7 @@ from sim.checks.judging import grouped
 from sim.checks.operations import ATTEMPT, DOCUMENTED, INTENT, NAMES, STEP
 from sim.cli.runs.judge import judge
 from sim.history import Observation, Outcome
-from sim.record import HISTORY_FILE, TOPOLOGY_FILE
+from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.scenario import Evidence
 from sim.scenarios import SCENARIOS
 from sim.topology.load import load_topology

@@ -10,9 +10,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from sim.backends.server_rows import StartupSpan
 from sim.checks.statistics.percentiles import percentile
 from sim.history import Observation, Outcome
-from sim.record import StartupSpan
 from sim.report.charts import latency, operations
 from sim.report.charts.operations_timeline import operations_timeline, time_slices
 from sim.report.charts.platform_diagram import platform_diagram

@@ -16,9 +16,10 @@ from sim.backends.preparing import available_kinds
 from sim.cli.runs.checklist import checklist
 from sim.errors import BadInput
 from sim.manifests.audit.audit import RULES
-from sim.record import RECORD_FILE, TOPOLOGY_FILE, ScenarioResult, read_record
+from sim.record import RECORD_FILE, ScenarioResult, read_record
 from sim.report.checklist.boxes import BOXES, Manifests, Phase, Runs
 from sim.report.checklist.evidence import Evidence, State, tick
+from sim.report.stored_files import TOPOLOGY_FILE
 from sim.run.selection import applicable, select
 from sim.scenarios import SCENARIOS
 from sim.topology.load import load_topology, topology_text

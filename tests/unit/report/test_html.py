@@ -9,8 +9,10 @@ from dataclasses import replace
 
 import pytest
 
+from sim.backends.containers.host_facts import Host
+from sim.backends.server_rows import StartupSpan
 from sim.history import Observation, Outcome
-from sim.record import Host, Record, ScenarioResult, StartupSpan
+from sim.record import Record, ScenarioResult
 from sim.report.html import render_html
 from sim.topology.model import Topology
 from sim.verdict import Fidelity, Status

@@ -15,7 +15,8 @@ from hypothesis import strategies as st
 
 from sim.backends.containers.output.log_excerpt import log_excerpt
 from sim.history import History, Observation, Outcome, read_history
-from sim.record import HISTORY_FILE, Record
+from sim.record import Record
+from sim.report.stored_files import HISTORY_FILE
 from sim.report.write import write_run
 from sim.support.gated_output import safeguard_file
 from sim.support.redaction import GATE, MARK, Gate

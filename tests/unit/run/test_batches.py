@@ -12,12 +12,13 @@ import pytest
 
 from sim.backends.containers.backend import Containers
 from sim.backends.interface import NO_CLUSTER, NewStack, ShowStartup, StackRequest
-from sim.backends.preparing import Say, StackOptions, read_topology_file
+from sim.backends.preparing import StackOptions
 from sim.backends.table import BACKENDS
 from sim.checks.judging import judge_run
 from sim.errors import RigError
 from sim.history import Outcome, read_history
-from sim.record import HISTORY_FILE, RECORD_FILE, LeftOut, Record, read_record
+from sim.record import RECORD_FILE, LeftOut, Record, read_record
+from sim.report.stored_files import HISTORY_FILE
 from sim.report.summary import rerun_command
 from sim.run.batches import Batch, Division, divide
 from sim.run.execution import Keep, Output
@@ -28,6 +29,8 @@ from sim.run.sizing import WHOLE, side_groups
 from sim.scenario import Evidence, Scenario
 from sim.scenarios import SCENARIOS
 from sim.support.shard_choice import ShardChoice
+from sim.support.wording import Say
+from sim.topology.load import read_topology_file
 from sim.topology.plan.model import Plan
 from sim.topology.requirements import binary_log
 from sim.verdict import Status, Verdict, failed, passed

@@ -9,18 +9,19 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.preparing import StackOptions, TopologyFile
+from sim.backends.preparing import StackOptions
 from sim.checks.operations import RIG_FAULT
 from sim.clock import ScaledClock
 from sim.errors import BadInput, Unreachable
 from sim.history import History, Outcome
-from sim.record import HISTORY_FILE, RECORD_FILE, TOPOLOGY_FILE, read_record
+from sim.record import RECORD_FILE, read_record
+from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.report.summary import sentence
 from sim.run.execution import Run
 from sim.run.scenario_runner import ScenarioRunner
 from sim.run.selection import select
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.topology.load import topology_text
+from sim.topology.load import TopologyFile, topology_text
 from sim.verdict import Status, Verdict, failed, passed
 from tests.memory.backend import fake_stack
 from tests.memory.platform import FakePlatform

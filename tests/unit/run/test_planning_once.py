@@ -11,11 +11,12 @@ import pytest
 from sim.backends import preparing
 from sim.backends.containers import lifecycle
 from sim.backends.containers.network.subnets import RANGE
-from sim.backends.preparing import StackOptions, available_kinds, complete_plan, read_topology_file, stack_spec
+from sim.backends.preparing import StackOptions, available_kinds, complete_plan, stack_spec
 from sim.run.execution import Output
 from sim.run.pipeline import RunRequest, run_scenarios
 from sim.scenario import Scenario
 from sim.servers.planning.pods import build_plan
+from sim.topology.load import read_topology_file
 from sim.verdict import passed
 from tests.memory.images import fake_images
 from tests.unit.samples.topologies.plan_sample import packaged

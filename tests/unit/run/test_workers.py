@@ -20,7 +20,8 @@ from sim.checks.judging import judge_run
 from sim.checks.operations import RIG_FAULT
 from sim.errors import BadInput
 from sim.history import read_history
-from sim.record import HISTORY_FILE, RECORD_FILE, Record, ScenarioResult, read_record
+from sim.record import RECORD_FILE, Record, ScenarioResult, read_record
+from sim.report.stored_files import HISTORY_FILE
 from sim.run.workers.coordinator import Coordinator
 from sim.run.workers.messages import Assignment, RunStep
 from sim.run.workers.worker import Worker, drop_partial_line, workers

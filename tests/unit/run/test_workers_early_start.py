@@ -14,7 +14,8 @@ from sim.checks.judging import judge_run
 from sim.checks.operations import RIG_FAULT
 from sim.clock import SystemClock
 from sim.history import read_history
-from sim.record import HISTORY_FILE, RECORD_FILE, Record, read_record
+from sim.record import RECORD_FILE, Record, read_record
+from sim.report.stored_files import HISTORY_FILE
 from sim.run.workers import coordinator
 from sim.run.workers.worker import Worker, workers
 from sim.support.waiting import poll

@@ -10,9 +10,11 @@ import sys
 from collections.abc import Mapping
 from pathlib import Path
 
+from sim.backends.containers.host_facts import Host
+from sim.backends.server_rows import ServerRow, StartupSpan
 from sim.checks.closing import verdict_of
 from sim.history import Observation, Outcome
-from sim.record import ContradictionRow, Host, ImageRow, Record, ScenarioResult, ServerRow, StartupSpan
+from sim.record import ContradictionRow, ImageRow, Record, ScenarioResult
 from sim.topology.load import load_topology
 from sim.topology.model import Topology
 from sim.topology.plan.model import Departure

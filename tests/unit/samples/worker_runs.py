@@ -9,13 +9,14 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from sim.backends.interface import NewStack, ShowStartup, StackRequest
-from sim.backends.preparing import Say, StackOptions, TopologyFile
+from sim.backends.preparing import StackOptions
 from sim.clock import ScaledClock
 from sim.record import Record
 from sim.run.execution import Run
 from sim.run.workers.coordinator import Coordinator
 from sim.run.workers.messages import Assignment
-from sim.topology.load import topology_text
+from sim.support.wording import Say
+from sim.topology.load import TopologyFile, topology_text
 from tests.memory.backend import Memory
 from tests.unit.samples.topologies.plan_sample import packaged
 from tests.unit.samples.worker_scenarios import TABLE

@@ -16,7 +16,8 @@ from sim.errors import SimError, Unreachable
 from sim.history import Outcome
 from sim.servers.discovered.login import Login
 from sim.servers.endpoint import Endpoint
-from sim.servers.kinds import KINDS, STORES
+from sim.servers.kinds import KINDS
+from sim.servers.stores import STORES
 from tests.docker.server_samples import SAMPLES
 from tests.unit.samples.stores_sample import on_pvc, server_of
 from tests.unit.samples.verifications.verify_live_sample import env
@@ -69,14 +70,14 @@ def test_the_table_loads_no_driver():
 
 def test_only_the_table_imports_a_kind_that_the_documented_platform_lacks():
     graph = grimp.build_graph("sim", cache_dir=None)
-    documented = {kind.store.name for kind in KINDS.values() if kind.store}
+    documented = KINDS.keys()
     for package in (f"sim.servers.{name}" for name in set(_DRILLED) - documented):
         own = {package, *graph.find_descendants(package)}
         importers = {importer for module in own for importer in graph.find_modules_that_directly_import(module)}
-        assert importers - own == {"sim.servers.kinds"}
+        assert importers - own == {"sim.servers.stores"}
 
 
 def test_the_main_job_builds_no_image_of_such_a_kind():
-    documented = {kind.store.name for kind in KINDS.values() if kind.store}
+    documented = KINDS.keys()
     components = {STORES[name].image.component for name in set(_DRILLED) - documented}
     assert components.isdisjoint(load_lock().servers)

@@ -12,9 +12,10 @@ from typing import Any
 import pytest
 import yaml
 
-from sim.backends.preparing import StackOptions, planner, read_topology_file
+from sim.backends.preparing import StackOptions, planner
 from sim.servers.kinds import KINDS
 from sim.servers.planning.differences import POLICIES
+from sim.topology.load import read_topology_file
 from sim.topology.plan.model import FileSpec, Plan, ServerSpec
 from tests.memory.images import fake_images
 from tests.unit.samples.differences import undeclared

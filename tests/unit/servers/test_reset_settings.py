@@ -12,11 +12,11 @@ import pytest
 
 from sim.backends.containers.data.configured import ConfiguredLimits, ConfiguredServer, reconcile
 from sim.backends.containers.data.freshness import _FRESH
+from sim.backends.containers.host_facts import Host
 from sim.backends.containers.network.policy_enforcement import MISSING, difference
 from sim.backends.reset_report import LIMITS, SETTINGS, Reset, Restored
 from sim.cli.stack.reset import _document, _print
 from sim.errors import RigError
-from sim.record import Host
 from sim.scenario import ServerState, Usage
 from sim.servers.alertmanager import connect as alertmanager
 from sim.servers.mysql.settings import _statements

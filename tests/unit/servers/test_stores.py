@@ -9,7 +9,7 @@ import pytest
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.servers.discovered.store import ONLY_TLS
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.verdict import Status
 from sim.verify.checks.accepted.accounts import account_results
 from sim.verify.checks.fast import judge_fast

@@ -9,12 +9,18 @@ from typing import Any
 import pytest
 import yaml
 
-from sim.backends.preparing import read_topology_file
 from sim.run.expectation import tests_promise as covers
 from sim.run.skipping import TopologyGaps
 from sim.scenarios import SCENARIOS, scenarios_for
 from sim.topology import promises
-from sim.topology.load import describe_same_servers, load_topology, parse_topology, same_platform, topology_text
+from sim.topology.load import (
+    describe_same_servers,
+    load_topology,
+    parse_topology,
+    read_topology_file,
+    same_platform,
+    topology_text,
+)
 from sim.topology.model import Topology
 from sim.topology.promises import given_up
 

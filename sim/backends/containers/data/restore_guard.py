@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
 
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.backends.containers.watchdog import start_watchdog
 from sim.backends.undo import ActiveFault, UndoStep, apply_all
 from sim.errors import RigError, SimError
@@ -16,7 +16,7 @@ RESTORE = "restore"
 
 
 @contextmanager
-def guarded_restore(stack: LiveStack, databases: Collection[str]) -> Iterator[None]:
+def guarded_restore(stack: DocumentedStack, databases: Collection[str]) -> Iterator[None]:
     """For the block, the restore is an active fault of the stack, whose lock the caller holds.
 
     The block ends the restore itself. After an error that is tried again, with a server that has died started first.

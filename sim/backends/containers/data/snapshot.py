@@ -31,7 +31,7 @@ from sim.backends.containers.lifecycle import StackSpec
 from sim.backends.containers.pod.pod_containers import PodContainers
 from sim.backends.containers.saved import active_faults
 from sim.backends.containers.saved.state import StackState
-from sim.backends.containers.stack import LiveStack, pod_settings
+from sim.backends.containers.stack import DocumentedStack, pod_settings
 from sim.backends.undo import ActiveFault, UndoStep, apply_all
 from sim.errors import BadInput, RigError
 from sim.servers.kinds import KINDS
@@ -49,7 +49,7 @@ _WITH_BINARY_LOGS = ("mysql", "mysql-cluster")
 _CLIENTS = ("gateway", "service")
 
 
-def save(stack: LiveStack, target: Path) -> float:
+def save(stack: DocumentedStack, target: Path) -> float:
     """Write the stack to ``target``; returns for how long it was paused. The caller holds the stack's lock.
 
     Raises BadInput for a stack with a fault in force or a server that is not running.
@@ -69,7 +69,7 @@ def save(stack: LiveStack, target: Path) -> float:
         return stack.clock.now_s() - began_s
 
 
-def _as_saved(stack: LiveStack) -> StackState:
+def _as_saved(stack: DocumentedStack) -> StackState:
     """The stack's state, with what its servers need to start from a copy of their data."""
     servers = []
     secrets = dict(stack.saved.secrets)
@@ -83,7 +83,7 @@ def _as_saved(stack: LiveStack) -> StackState:
     return replace(stack.saved, plan=replace(stack.plan, servers=tuple(servers)), secrets=secrets)
 
 
-def _require_healthy(stack: LiveStack) -> None:
+def _require_healthy(stack: DocumentedStack) -> None:
     faults = [fault.fault for fault in active_faults.load(stack.id)]
     if is_stopped(stack.engine.client, stack.id):
         raise BadInput(f"Stack {stack.id} is stopped.", next_step=f"sim up --stack {stack.id}, which resumes it")
@@ -98,7 +98,7 @@ def _require_healthy(stack: LiveStack) -> None:
 
 
 @contextmanager
-def _paused(stack: LiveStack) -> Iterator[None]:
+def _paused(stack: DocumentedStack) -> Iterator[None]:
     """Keep all containers paused while the ``with`` body runs, clients before the servers they write to.
 
     The undo steps are stored, so that the watchdog resumes the stack if this process is killed.
@@ -116,7 +116,7 @@ def _paused(stack: LiveStack) -> Iterator[None]:
         stack.engine.clear_fault(record)
 
 
-def _copy(stack: LiveStack, server: ServerSpec, file: SnapshotWriter) -> None:
+def _copy(stack: DocumentedStack, server: ServerSpec, file: SnapshotWriter) -> None:
     try:
         tar, _ = stack.engine.client.api.get_archive(labels.container_name(stack.id, server.name), server.data_path)
         file.add(server.name, tar)
@@ -131,7 +131,7 @@ def stack_spec(snapshot: Snapshot, name: str, plan: Plan) -> StackSpec:
     """
     held = snapshot.state.stack
 
-    def fill_volumes(stack: LiveStack) -> None:
+    def fill_volumes(stack: DocumentedStack) -> None:
         with ThreadPoolExecutor(_AT_ONCE) as pool:
             list(pool.map(lambda server: _fill(stack, stack.plan.server(server), snapshot), snapshot.servers))
 
@@ -160,7 +160,7 @@ def _on_subnet(plan: Plan, subnet: str) -> Plan:
     return _PLAN.validate_json(re.sub(rf"(?<![\d.]){re.escape(old)}\.(?=\d)", f"{new}.", text))
 
 
-def _fill(stack: LiveStack, server: ServerSpec, snapshot: Snapshot) -> None:
+def _fill(stack: DocumentedStack, server: ServerSpec, snapshot: Snapshot) -> None:
     """Create the server's volume with the saved data.
 
     The engine copies files into a volume only through a container, so one is created and never started. ``nocopy``

@@ -6,22 +6,22 @@ from collections.abc import Collection
 from dataclasses import replace
 
 from sim.backends.containers.pod.pods import PodEngine
-from sim.backends.containers.stack import LiveStack, pod_settings
+from sim.backends.containers.stack import DocumentedStack, pod_settings
 from sim.errors import RigError
 from sim.topology.plan.model import Plan
 
 READY_S = 60.0
 
 
-def with_plan(stack: LiveStack, plan: Plan) -> LiveStack:
+def with_plan(stack: DocumentedStack, plan: Plan) -> DocumentedStack:
     """The same stack with another plan for the same pods; starts nothing. Raises RigError when the pods differ."""
     if [(s.name, s.address) for s in plan.servers] != [(s.name, s.address) for s in stack.plan.servers]:
         raise RigError("The two builds need different stacks: their pods differ.")
     saved = replace(stack.saved, plan=plan)
-    return LiveStack(saved, PodEngine(stack.engine.client, plan, pod_settings(saved)), stack.clock)
+    return DocumentedStack(saved, PodEngine(stack.engine.client, plan, pod_settings(saved)), stack.clock)
 
 
-def renew(stack: LiveStack, deployments: Collection[str]) -> None:
+def renew(stack: DocumentedStack, deployments: Collection[str]) -> None:
     """Replace these deployments' containers with ones from the plan's images and wait until they are ready.
 
     Raises RigError with the end of the container's log when one does not become ready.

@@ -15,12 +15,11 @@ from typing import TypeVar
 
 from sim.backends.containers.network.network_namespaces import NetworkNamespaces
 from sim.errors import RigError
-from sim.topology.plan.policies import one_way
 from sim.topology.policy.counters import Counters, Tally, read_counters
 from sim.topology.policy.denials import Denial, denials
 from sim.topology.policy.matching import resolve
 from sim.topology.policy.nftables import FAMILY, TABLE, Established, render_removal, render_ruleset
-from sim.topology.policy.objects import Cluster, Direction
+from sim.topology.policy.objects import Cluster, Direction, one_way
 
 MISSING = "no policy is in force"
 _T = TypeVar("_T")

@@ -15,8 +15,8 @@ from datetime import UTC, datetime
 from functools import partial
 
 from sim.backends.containers.development.local_output import follow_output, is_written, kept_output, output_file
-from sim.backends.containers.pod.pods import PodEngine
 from sim.backends.containers.saved import active_faults, cluster_state, state
+from sim.backends.containers.stack_containers import StackContainers
 from sim.backends.control import ServerState
 from sim.errors import RigError, Unreachable
 
@@ -36,7 +36,7 @@ class LogLine:
 
 
 def merge_logs(
-    engine: PodEngine, servers: Sequence[str], *, since_s: float | None, until_s: float, tail: int | None
+    engine: StackContainers, servers: Sequence[str], *, since_s: float | None, until_s: float, tail: int | None
 ) -> Iterator[LogLine]:
     """Every line between two Unix times, oldest first; with ``tail``, only the last lines of each server."""
     since, until = _stamp(since_s or 0), _stamp(until_s)
@@ -52,7 +52,7 @@ def merge_logs(
     return heapq.merge(*map(of_container, servers), *map(of_program, servers))
 
 
-def follow_logs(engine: PodEngine, servers: Sequence[str], *, since_s: float) -> Iterator[LogLine]:
+def follow_logs(engine: StackContainers, servers: Sequence[str], *, since_s: float) -> Iterator[LogLine]:
     """New lines as they are written, through restarts and replacements, until the stack is removed.
 
     Uses one thread per server. While ``sim dev`` runs a program in a server's place, that program's output is its log.
@@ -111,7 +111,7 @@ class _Position:
             self._recent.popleft()
 
 
-def _followed(engine: PodEngine, server: str, since_s: float) -> Iterator[LogLine]:
+def _followed(engine: StackContainers, server: str, since_s: float) -> Iterator[LogLine]:
     file = output_file(engine.stack_id, server)
     of_container = _Position(since_s)
     of_program = _Position(since_s)

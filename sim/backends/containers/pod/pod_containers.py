@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import PurePosixPath
 from typing import Any
 
@@ -15,6 +15,7 @@ from sim.backends.containers.container.ulimits import ulimits
 from sim.backends.containers.host_helper import ask_host
 from sim.backends.containers.on_host import cgroups
 from sim.backends.containers.saved.state import owner_labels
+from sim.backends.containers.stack_containers import PodSettings
 from sim.services.alert_sink import restarts
 from sim.topology.plan.model import LOOPBACK, PLACEHOLDER, SHARED_VOLUME, Plan, ServerSpec
 
@@ -25,16 +26,6 @@ ENGINE_LOGS = PurePosixPath("/host/containers")
 _LOG_OPTIONS = {"max-size": "10m", "max-file": "2"}
 _TMP_OPTIONS = "rw,noexec,nosuid,nodev,size=16m"
 _NANO = 1_000_000_000
-
-
-@dataclass(frozen=True, slots=True)
-class PodSettings:
-    """Settings of a stack that its pods need beside the plan: id, secrets, whether limits and policies are applied."""
-
-    stack_id: str
-    secrets: Mapping[str, str]
-    enforce_limits: bool = True
-    enforce_policies: bool = True
 
 
 class PodContainers:

@@ -20,23 +20,20 @@ from sim.backends.containers.container.container_limits import make_variant
 from sim.backends.containers.container.one_off_container import run_one_off
 from sim.backends.containers.data.spare_database import spare_database
 from sim.backends.containers.engine import engine_message
-from sim.backends.containers.host import load as host_load
 from sim.backends.containers.inventory import refuse_stopped
 from sim.backends.containers.network.host_ports import HostPorts
 from sim.backends.containers.network.pod_network import EnginePodNetwork
 from sim.backends.containers.network.stack_network import StackNetworking
 from sim.backends.containers.network.subnets import create_pod_network
 from sim.backends.containers.pod.migration import migrate
-from sim.backends.containers.pod.pod_containers import PodContainers, PodSettings
+from sim.backends.containers.pod.pod_containers import PodContainers
 from sim.backends.containers.pod.pod_names import write_pod_names
 from sim.backends.containers.pod.pod_termination import terminate
 from sim.backends.containers.pod.stock_server import StockContainer, stock_server
 from sim.backends.containers.power_loss.stack_disks import StackDisks
-from sim.backends.containers.saved import active_faults
 from sim.backends.containers.saved.state import resume_marker
-from sim.backends.containers.stack_containers import StackContainers
-from sim.backends.control import ContainerManifest, HostLoad, Limits, OneOffResult
-from sim.backends.undo import ActiveFault
+from sim.backends.containers.stack_containers import PodSettings, StackContainers
+from sim.backends.control import ContainerManifest, Limits, OneOffResult
 from sim.clock import SystemClock
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.clients import LiveServers
@@ -193,9 +190,6 @@ class PodEngine(StackContainers):
             raise
         return disks
 
-    def host(self) -> HostLoad | None:
-        return host_load(self._client)
-
     def retag_image(self, server: str) -> str:
         return make_variant(self._client, self.stack_id, server, self._plan.server(server).image.reference)
 
@@ -247,12 +241,6 @@ class PodEngine(StackContainers):
         except Unreachable:
             return False
         return bool(attributes["State"]["Running"]) and attributes["Config"]["Image"] == reference
-
-    def record_fault(self, fault: ActiveFault) -> None:
-        active_faults.record(self.stack_id, fault)
-
-    def clear_fault(self, fault: ActiveFault) -> None:
-        active_faults.clear(self.stack_id, fault)
 
     def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
         self._plan.server(server)

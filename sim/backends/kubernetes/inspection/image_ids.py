@@ -12,7 +12,7 @@ from sim.backends.images.reference import short_reference
 from sim.backends.kubernetes.documented_images import resolve_documented
 from sim.backends.kubernetes.drilled import is_stand_in
 from sim.backends.kubernetes.shared.limits import PYTHON_IMAGE
-from sim.backends.preparing import read_topology_file
+from sim.topology.load import read_topology_file
 
 
 def image_ids(references: Iterable[str], say: Callable[[str], None]) -> dict[str, str]:

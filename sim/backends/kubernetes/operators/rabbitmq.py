@@ -39,8 +39,7 @@ from sim.backends.kubernetes.resources import (
 )
 from sim.backends.kubernetes.streams import execute
 from sim.errors import Refused
-from sim.servers.rabbitmq.cluster_operator import LEGACY_PROBE, fails_startup_probe
-from sim.servers.rabbitmq.plan import HUNG_IMPORT
+from sim.servers.rabbitmq.cluster_operator import HUNG_IMPORT, LEGACY_PROBE, fails_startup_probe
 
 _NEVER_READY = (
     f", and none will be: the operator's startup probe needs RabbitMQ 4.2.4, or the annotation {LEGACY_PROBE}"

@@ -16,12 +16,13 @@ from sim.manifests.read.values import amount
 from sim.manifests.render.kustomize.objects import PART_OF, container_security, kubernetes_object, pod_security
 from sim.servers.rabbitmq.cluster_operator import (
     ABSOLUTE_DISK_LIMIT,
+    ERLANG_FLAGS,
+    OPERATOR_GRACE_S,
     TOTAL_MEMORY,
     client_ports,
     fails_startup_probe,
     node_memory_bytes,
 )
-from sim.servers.rabbitmq.plan import ERLANG_FLAGS, OPERATOR_GRACE_S
 from sim.topology.plan.pod_labels import BROKER, NAME, operator_labels
 
 CONTAINER = "rabbitmq"

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from sim.backends.kubernetes.operators.objects import backends, port_name
 from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.manifests.read.values import selector
-from sim.topology.plan.monitored import dump_yaml
+from sim.topology.marked_yaml import dump_yaml
 
 FOLDER = "/etc/prometheus/config"
 CONFIGURATION, RULES = "prometheus.yaml", "rules.yaml"

@@ -14,8 +14,6 @@ from sim.backends.kubernetes.operators.kinds import STAND_IN
 from sim.backends.kubernetes.operators.objects import secret, secret_values
 from sim.backends.kubernetes.resources import NAMESPACES, SECRETS, Object
 from sim.errors import BadInput
-from sim.servers.vault.entries import vault_places
-from sim.topology.model import Topology
 from sim.topology.plan.model import LOOPBACK
 
 NAMESPACE = "secret-store"
@@ -43,23 +41,6 @@ def generated_values(properties: Iterable[str]) -> dict[str, str]:
         forms = (form for ending, form in _FORMS.items() if name.upper().endswith(ending))
         values[name] = next(forms, "{}").format(value)
     return values
-
-
-def platform_secrets(api: KubernetesApi, topology: Topology, names: Iterable[str]) -> dict[str, str]:
-    """The plan's secrets by name, from the entries that the rendered tree reads.
-
-    An earlier release kept all in one entry, called like the platform. Its values carry over: volumes depend on them.
-    """
-    earlier = secret_values(api.get(SECRETS, NAMESPACE, entry_name(topology.name)))
-    by_entry: dict[str, dict[str, str]] = {}
-    for name, place in vault_places(topology, names).items():
-        by_entry.setdefault(place.path, {})[place.name] = name
-    found: dict[str, str] = {}
-    for path, wanted in by_entry.items():
-        known = {property_: earlier[name] for property_, name in wanted.items() if name in earlier}
-        values = stored_secrets(api, path, wanted, known)
-        found |= {name: values[property_] for property_, name in wanted.items()}
-    return found
 
 
 def stored_secrets(

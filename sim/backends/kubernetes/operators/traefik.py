@@ -15,10 +15,9 @@ from sim.backends.kubernetes.operators.reconciling import Outcome, Reconciler
 from sim.backends.kubernetes.operators.traefik_routes import Routing, dynamic_configuration, problem_of
 from sim.backends.kubernetes.resources import DEPLOYMENTS, ENDPOINT_SLICES, NAMESPACES, SECRETS, SERVICES, Object
 from sim.manifests.render.kustomize.objects import container_security, kubernetes_object, pod_security
-from sim.servers.traefik.plan import HTTP_PORT, KIND, PING_PATH
-from sim.servers.traefik.routing import PLAIN, SECURE
+from sim.servers.traefik.entry_points import HTTP_PORT, KIND, PING_PATH, PLAIN, SECURE
+from sim.topology.marked_yaml import dump_yaml
 from sim.topology.model import Topology
-from sim.topology.plan.monitored import dump_yaml
 from sim.topology.plan.pod_labels import NAME, operator_labels
 
 _PORTS = {PLAIN: HTTP_PORT, SECURE: 8443, "metrics": 8080}

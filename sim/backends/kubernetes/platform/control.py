@@ -1,21 +1,18 @@
-"""What faults and scenarios do to the platform's containers on sim's own nodes."""
+"""What commands, faults and scenarios do to containers on sim's own nodes."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from contextlib import AbstractContextManager, suppress
+from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from sim.backends.containers.host_channels import Channel, open_socket
-from sim.backends.containers.network.pod_network import EnginePodNetwork
-from sim.backends.containers.pod.pod_containers import PodSettings
 from sim.backends.containers.pod.pod_termination import LONGEST_WAIT_S
-from sim.backends.containers.pod.pods import PodEngine
+from sim.backends.containers.stack_containers import PodSettings, StackContainers
 from sim.backends.control import ServerState, Usage
 from sim.backends.kubernetes.nodes.pods import NodePods, container_id
-from sim.backends.kubernetes.platform.network import probed_network
 from sim.backends.kubernetes.platform.view import PodView, main_container, main_status
 from sim.backends.kubernetes.ports.published import published_endpoints
 from sim.backends.kubernetes.resources import Object
@@ -25,7 +22,6 @@ from sim.errors import RigError, SimError, Unreachable
 from sim.servers.endpoint import Endpoint
 from sim.support.waiting import poll, wait_until
 from sim.topology.plan.model import Plan
-from sim.topology.policy.objects import Pod
 
 if TYPE_CHECKING:
     import docker
@@ -35,14 +31,14 @@ _ENDING_SIGNALS = frozenset({"SIGKILL", "SIGTERM"})
 _EXIT_OF_SIGKILL = 137
 
 
-class ClusterControl(PodView, PodEngine):
+class ClusterControl(PodView, StackContainers):
     """A kubelet restarts a container that has ended, so after ``kill`` and ``stop`` its node waits for ``start``."""
 
     def __init__(
         self, client: docker.DockerClient, running: RunningCluster, plan: Plan, secrets: Mapping[str, str]
     ) -> None:
         PodView.__init__(self, running.api, plan)
-        PodEngine.__init__(self, client, plan, PodSettings(running.cluster.id, secrets))
+        super(PodView, self).__init__(client, plan, PodSettings(running.cluster.id, secrets))
         self._running = running
         self._nodes = NodePods(client, running.cluster)
         self._namespaces = self._nodes.namespaces(self.pods.of)
@@ -54,7 +50,7 @@ class ClusterControl(PodView, PodEngine):
         return pod, main_status(pod, self._plan.server(server))
 
     def state(self, server: str) -> ServerState:
-        """The kernel knows of an end seconds before the API does, and of freezing and changed limits at all."""
+        """Reads the state from the cgroup. The API reports an exit late, and a pause or a changed limit never."""
         reported = super().state(server)
         if reported.state != "running":
             return reported
@@ -160,9 +156,6 @@ class ClusterControl(PodView, PodEngine):
 
     def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
         return self._namespaces.run(server, argv, stdin)
-
-    def network(self, extra_pods: Sequence[Pod] = ()) -> AbstractContextManager[EnginePodNetwork]:
-        return probed_network(self._client, self._running, self._plan, self.pods.all(), extra_pods)
 
     def _by_controllers(self, *_arguments: Any, **_options: Any) -> NoReturn:
         raise RigError(

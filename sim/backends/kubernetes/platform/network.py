@@ -23,11 +23,10 @@ from sim.manifests.render.policies import manifest
 from sim.support.waiting import wait_until
 from sim.topology.plan.cluster import cluster_of, with_pods
 from sim.topology.plan.model import Plan
-from sim.topology.plan.policies import one_way
 from sim.topology.policy.counters import Counters, Tally
 from sim.topology.policy.matching import resolve
 from sim.topology.policy.nftables import Established
-from sim.topology.policy.objects import Cluster, Direction, Pod
+from sim.topology.policy.objects import Cluster, Direction, Pod, one_way
 
 if TYPE_CHECKING:
     import docker

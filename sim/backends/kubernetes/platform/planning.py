@@ -11,11 +11,13 @@ from sim.backends.images.layers import exported
 from sim.backends.kubernetes.documented_images import resolve_documented
 from sim.backends.kubernetes.inspection.parts import cluster_parts
 from sim.backends.kubernetes.platform.objects import OUTSIDE_THE_OVERLAY
-from sim.backends.preparing import Say, StackOptions, TopologyFile, check_budget, check_names, planner, real_services
+from sim.backends.preparing import StackOptions, check_budget, check_names, planner, real_services
 from sim.errors import BadInput
 from sim.manifests.render.documented import documented_images
 from sim.servers.kinds import KINDS
 from sim.servers.planning.pods import COMPONENTS
+from sim.support.wording import Say
+from sim.topology.load import TopologyFile
 from sim.topology.plan.model import Departure, Plan, ServerKind
 from sim.topology.plan.resolver import servers_to_start
 

@@ -18,18 +18,18 @@ from sim.backends.kubernetes.operators import certificates
 from sim.backends.kubernetes.operators.kinds import CERTIFICATES
 from sim.backends.kubernetes.operators.objects import secret_values
 from sim.backends.kubernetes.operators.real.installing import installed_operators
-from sim.backends.kubernetes.operators.secret_store import platform_secrets
 from sim.backends.kubernetes.platform.objects import beside_the_overlay, planned_objects
+from sim.backends.kubernetes.platform.secrets import platform_secrets
 from sim.backends.kubernetes.platform.stack import ClusterStack, SavedPlatform, load_platform, save_platform
 from sim.backends.kubernetes.platform.starting import wait_for_jobs, wait_for_rollouts, wait_for_servers
 from sim.backends.kubernetes.resources import SECRETS
 from sim.backends.kubernetes.running import RunningCluster
 from sim.backends.kubernetes.under_test import ClusterAccess
-from sim.backends.preparing import TopologyFile, complete_plan
+from sim.backends.preparing import complete_plan
 from sim.errors import BadInput, Refused, Unreachable
 from sim.servers.rabbitmq.plan import COOKIE_SECRET
 from sim.support.waiting import poll
-from sim.topology.load import parse_topology
+from sim.topology.load import TopologyFile, parse_topology
 from sim.topology.plan.model import Plan
 
 if TYPE_CHECKING:

@@ -11,17 +11,17 @@ from pydantic import TypeAdapter, ValidationError
 
 from sim.backends.containers.data import freshness
 from sim.backends.containers.saved.state import StackState
-from sim.backends.containers.stack import LiveStack
+from sim.backends.containers.stack import DocumentedStack
 from sim.backends.kubernetes.cluster import Cluster
 from sim.backends.kubernetes.inspection.readiness import has_condition
-from sim.backends.kubernetes.platform.control import ClusterControl
 from sim.backends.kubernetes.platform.gateway_queues import for_gateway_pods
 from sim.backends.kubernetes.platform.network import with_addresses
+from sim.backends.kubernetes.platform.platform_control import PlatformControl
 from sim.backends.kubernetes.resources import PODS, name_of
 from sim.backends.kubernetes.under_test import ClusterAccess
 from sim.backends.reset_report import Reset
+from sim.backends.server_rows import ServerRow
 from sim.errors import RigError
-from sim.record import ServerRow
 from sim.servers.clients import LiveServers
 from sim.topology.plan.pod_labels import APP
 
@@ -68,15 +68,15 @@ def load_platform(cluster: Cluster) -> SavedPlatform | None:
         ) from error
 
 
-class ClusterStack(LiveStack):
+class ClusterStack(DocumentedStack):
     """Pods come and go here, so the plan's addresses are those of the last :meth:`follow_pods`."""
 
-    engine: ClusterControl
+    engine: PlatformControl
 
     def __init__(self, client: docker.DockerClient, cluster: ClusterAccess, saved: StackState) -> None:
         self.cluster = cluster
         self._unready = frozenset[str]()
-        super().__init__(saved, ClusterControl(client, cluster.running, saved.plan, saved.secrets))
+        super().__init__(saved, PlatformControl(client, cluster.running, saved.plan, saved.secrets))
 
     def unready_servers(self) -> frozenset[str]:
         return self._unready
@@ -88,7 +88,7 @@ class ClusterStack(LiveStack):
         if plan != self.plan:
             self.saved = replace(self.saved, plan=plan)
             engine = self.engine
-            self.servers = LiveServers(
+            self._servers = LiveServers(
                 plan=plan,
                 endpoint=engine.endpoint,
                 secrets=self.secrets,

@@ -13,10 +13,12 @@ from sim.backends.effects import Effect
 from sim.backends.interface import Backend, FoundStack
 from sim.backends.kubernetes.shared.capabilities import LACKS
 from sim.backends.kubernetes.shared.limits import Limits
-from sim.backends.preparing import Say, StackOptions, TopologyFile, read_topology_file
+from sim.backends.preparing import StackOptions
 from sim.backends.stack_under_test import StackUnderTest
 from sim.record import KUBERNETES
 from sim.servers.kinds import KINDS
+from sim.support.wording import Say
+from sim.topology.load import TopologyFile, read_topology_file
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import Plan
 

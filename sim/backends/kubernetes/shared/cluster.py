@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass
 from typing import NoReturn
 
-from sim.backends.control import HostLoad
+from sim.backends.containers.host_facts import HostLoad
 from sim.backends.effects import Effect
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.drilled import ON_EXISTING_WORKLOADS, KeptCluster, Provided, Undo, Work, is_stand_in

@@ -12,8 +12,9 @@ from typing import NoReturn
 
 from sim.backends.capabilities import Capability
 from sim.backends.containers.host import describe_without_engine
+from sim.backends.containers.host_facts import Host, HostLoad
 from sim.backends.containers.rows import PROBED_AT_ONCE, server_row
-from sim.backends.control import HostLoad, Usage, without
+from sim.backends.control import Usage, without
 from sim.backends.effects import Effect
 from sim.backends.interface import FoundStack
 from sim.backends.kubernetes.api import Context, KubernetesApi
@@ -29,14 +30,14 @@ from sim.backends.kubernetes.shared.cluster import Remit, SharedCluster, shared_
 from sim.backends.kubernetes.shared.consent import Consent
 from sim.backends.kubernetes.shared.credentials import PodSecrets, find_secrets
 from sim.backends.kubernetes.shared.safeguard import ContextSafeguard
-from sim.backends.preparing import Say
+from sim.backends.server_rows import ServerRow, StartupSpan
 from sim.clock import SystemClock
 from sim.errors import BadInput, RigError, Unreachable
-from sim.record import Host, ServerRow, StartupSpan
 from sim.servers.clients import LiveServers
 from sim.servers.endpoint import Endpoint
 from sim.support.redaction import GATE
 from sim.support.waiting import poll
+from sim.support.wording import Say
 from sim.topology.plan.model import Plan, ServerSpec
 from sim.verdict import Fidelity
 

@@ -22,7 +22,7 @@ from sim.manifests.read.placeholders import is_made_up
 from sim.manifests.read.values import mapping
 from sim.servers.discovered.container import Mount
 from sim.servers.discovered.store import RefusedMount
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.support.secret_syntax import is_distinctive
 from sim.topology.object_id import ObjectId
 from sim.topology.plain import at

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from sim.servers.discovered.container import Container, Value
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 
 _CLIENT = re.compile(
     rf"(?:^|[\s;&|(/])({'|'.join(re.escape(tool) for store in STORES.values() for tool in store.tools)})\s([^\n;|]*)"

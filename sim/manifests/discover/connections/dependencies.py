@@ -13,7 +13,7 @@ from sim.manifests.discover.model import Service, Workload
 from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.read.values import texts
 from sim.servers.discovered.container import Container, parse_image, text_of
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.topology.object_id import ObjectId
 
 _NAME = r"([a-z][a-z0-9.-]{0,252})(?![\w.-])"

@@ -10,7 +10,7 @@ from sim.manifests.discover.connections.addresses import Address, addresses_in, 
 from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.model import HostReference, Service, Workload
 from sim.manifests.read.values import entries, mapping, texts
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.topology.object_id import ObjectId
 
 _NETWORK_SCHEME = re.compile(

@@ -6,9 +6,9 @@ from collections.abc import Mapping
 
 from sim.manifests.render.kustomize.objects import Object, kubernetes_object
 from sim.manifests.render.policies import ADDED
+from sim.topology.plan.cluster import DNS_LABELS, DNS_NAMESPACE
 from sim.topology.plan.model import Plan, ServerSpec
 from sim.topology.plan.pod_labels import NAME
-from sim.topology.plan.policies import DNS_LABELS, DNS_NAMESPACE
 from sim.topology.policy.objects import NAMESPACE_NAME_LABEL, Direction
 
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from sim.manifests.render.kustomize.allowing import allow, peer, tcp
 from sim.manifests.render.kustomize.objects import Object, kubernetes_object, recommended_labels
-from sim.servers.traefik.routing import SECURE, TLS_OPTIONS, entrances, middlewares, routing_rule
+from sim.servers.traefik.entry_points import SECURE
+from sim.servers.traefik.routing import TLS_OPTIONS, entrances, middlewares, routing_rule
 from sim.topology.model import Environment, Topology
 
 SOLVER = "acme-http01-solver"

@@ -15,7 +15,7 @@ from sim.manifests.render.kustomize.roles import role_objects
 from sim.manifests.render.kustomize.services import CONTAINER
 from sim.manifests.render.kustomize.stores import database_arguments
 from sim.servers.mysql.plan import arguments_in
-from sim.servers.traefik.plan import KIND as TRAEFIK
+from sim.servers.traefik.entry_points import KIND as TRAEFIK
 from sim.servers.traefik.routing import routing_rule
 from sim.topology.model import Environment, EnvironmentName, Topology
 from sim.topology.plan.model import Limits, Plan

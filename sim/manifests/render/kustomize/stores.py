@@ -18,7 +18,8 @@ from sim.manifests.render.kustomize.objects import (
     startup_probe,
 )
 from sim.servers.kinds import KINDS
-from sim.servers.mysql.plan import EXPORTER_SECRET, EXPORTER_USER, documented_flags
+from sim.servers.mysql.plan import EXPORTER_SECRET, EXPORTER_USER
+from sim.servers.mysql.startup import documented_flags
 from sim.servers.redis.arguments import Arguments
 from sim.topology.model import Probe, Probes, Topology
 from sim.topology.plan.model import PLACEHOLDER, FileSpec, ServerSpec

@@ -16,7 +16,7 @@ from sim.servers.discovered.managed import (
     Order,
     Setup,
 )
-from sim.servers.mysql.plan import DATA_PATH
+from sim.servers.mysql.startup import DATA_PATH
 
 _PRIVILEGES = (
     "SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, REFERENCES, CREATE TEMPORARY TABLES, LOCK TABLES, "

@@ -12,7 +12,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.discovered.container import Container, parse_image, text_of
 from sim.servers.discovered.store import Section
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.topology.object_id import ObjectId
 
 _GENERIC = frozenset({"service", "svc", "app", "server", "deployment", "db", "database", "cluster"}) | {

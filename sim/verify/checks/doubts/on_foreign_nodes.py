@@ -7,7 +7,7 @@ import re
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.permissions import has_role
-from sim.servers.kinds import OPERANDS
+from sim.servers.stores import OPERANDS
 from sim.verify.checks.doubts.failure import NOT_PULLED, OF_THE_PROGRAM
 
 

@@ -16,7 +16,7 @@ from sim.manifests.discover.model import HostReference
 from sim.manifests.read.values import entries
 from sim.not_checked import NotChecked
 from sim.result import Details, Place, Result, Rule, Severity, Step
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.support.wording import counted, listed
 from sim.verify.checks.isolated.connections import canary_doubt
 from sim.verify.checks.subjects import Subjects, container_named, is_shared, not_checked

@@ -12,7 +12,7 @@ from sim.checks.durability import DurabilityPromise, check_durability
 from sim.checks.findings import DataFault, Findings
 from sim.checks.recovery import GOOD_WITHIN_S, recovery
 from sim.history import Observation, Outcome, only
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.support.contention import Contention
 from sim.verify.events import operations as ops
 from sim.verify.events.clients import Sample

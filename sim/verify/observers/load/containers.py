@@ -8,8 +8,8 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import pairwise
 
+from sim.backends.containers.host_facts import HostLoad
 from sim.backends.containers.on_host.resources import Pressure
-from sim.backends.control import HostLoad
 from sim.backends.kubernetes.inspection.pod_status import container_statuses
 from sim.backends.kubernetes.nodes.pods import ControlGroup, read_pressures
 from sim.backends.kubernetes.resources import Object

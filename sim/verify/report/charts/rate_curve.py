@@ -8,7 +8,7 @@ from markupsafe import Markup
 
 from sim.report.charts.panel import Panel
 from sim.report.charts.svg import drawing, element, line, path, text, ticks
-from sim.report.summary import number_text
+from sim.report.labels import number_text
 from sim.verify.checks.load.overload import stage_text
 from sim.verify.checks.load.stages import has_held, is_behind
 from sim.verify.events.application_load import Stage

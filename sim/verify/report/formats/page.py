@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 
 from sim import __version__
 from sim.acceptance import FILE
 from sim.report.explanation import docs_command
 from sim.report.groups import Group, grouped
 from sim.report.labels import LABELS, SYMBOLS
-from sim.report.page import write_page
+from sim.report.page import Pages
 from sim.result import Severity, Step
 from sim.verdict import Status
 from sim.verify.report.causes import Cause, advice_of, causes_of, expected_causes, summary_of
@@ -23,6 +24,8 @@ from sim.verify.report.model import Report
 from sim.verify.report.summary import journey_advice, step_lines, verdict_sentence
 from sim.verify.report.words import replacement_rows, single_points
 
+_PAGES = Pages(Path(__file__).with_name("templates"), "verify.css")
+
 
 def render_page(report: Report) -> str:
     causes = causes_of(report)
@@ -33,9 +36,8 @@ def render_page(report: Report) -> str:
         keys = {result.key for result in cause.results}
         return [fix for fix in report.fixes if not keys.isdisjoint(fix.keys)]
 
-    return write_page(
+    return _PAGES.write(
         "verify.html.j2",
-        "verify.css",
         labels=LABELS,
         symbols=SYMBOLS,
         what_differs=what_differs,

@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from sim.checks import operations as ledger_ops
 from sim.history import Observation, Outcome
-from sim.report.runbook import Section, events_of
+from sim.report.runbook_sections import Section, events_of
 from sim.result import Result
 from sim.verdict import Status
 from sim.verify.events import operations as ops

@@ -17,7 +17,7 @@ from docker.errors import NotFound
 from sim.backends.containers import labels
 from sim.backends.containers.probed_rows import probed_rows
 from sim.backends.containers.saved.state import Span, StackState
-from sim.backends.containers.stack import LiveStack, pod_settings
+from sim.backends.containers.stack import DocumentedStack, pod_settings
 from sim.backends.containers.stack_containers import StackContainers
 from sim.errors import RigError
 from sim.servers import readiness
@@ -89,7 +89,7 @@ def test_rows_are_those_of_the_opened_stack(
     rows = probed_rows(engine, _SAVED)
     assert [row.state for row in rows] == expected
     containers: Any = StackContainers(engine, _SAVED.plan, pod_settings(_SAVED))
-    assert rows == LiveStack(_SAVED, containers).rows()
+    assert rows == DocumentedStack(_SAVED, containers).rows()
 
 
 def test_running_server_without_its_pod_is_unreachable() -> None:

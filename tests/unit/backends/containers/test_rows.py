@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from sim.backends.containers import rows
-from sim.servers.readiness import NO_GREETING
+from sim.servers.listening import NO_GREETING
 from tests.unit.samples.topologies.plan_sample import plan
 
 

@@ -19,10 +19,11 @@ from sim.backends.kubernetes.operators.objects import secret, secret_values
 from sim.backends.kubernetes.operators.rabbitmq_objects import GROWN, STARTUP_PATH, rabbitmq_objects
 from sim.backends.kubernetes.operators.reconciling import Outcome, status_of, with_owner
 from sim.backends.kubernetes.operators.scrape_configuration import Monitored
-from sim.backends.kubernetes.operators.secret_store import entry_name, generated_values, platform_secrets
+from sim.backends.kubernetes.operators.secret_store import entry_name, generated_values
 from sim.backends.kubernetes.operators.traefik_routes import Routing, dynamic_configuration, problem_of
+from sim.backends.kubernetes.platform.secrets import platform_secrets
 from sim.backends.kubernetes.resources import Object
-from sim.backends.preparing import StackOptions, planner, read_topology_file
+from sim.backends.preparing import StackOptions, planner
 from sim.errors import BadInput
 from sim.manifests.render.documented import documented_images
 from sim.manifests.render.kustomize.entry import certificate, ingress_objects
@@ -30,6 +31,7 @@ from sim.manifests.render.kustomize.messaging import broker_objects
 from sim.manifests.render.kustomize.monitoring import database_probes, monitoring_objects
 from sim.manifests.render.kustomize.stores import database_secret
 from sim.servers.alertmanager.plan import SLACK_TEXT
+from sim.topology.load import read_topology_file
 from sim.topology.plan.model import Plan
 
 _ADMINISTRATOR = "servers/administration rabbitmq_admin_password"

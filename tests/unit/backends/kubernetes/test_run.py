@@ -18,13 +18,14 @@ from sim.backends.kubernetes.platform.objects import beside_the_overlay, planned
 from sim.backends.kubernetes.platform.planning import checked_plan
 from sim.backends.kubernetes.platform.pods import assign_pods
 from sim.backends.kubernetes.resources import Object, name_of
-from sim.backends.preparing import StackOptions, complete_plan, read_topology_file
+from sim.backends.preparing import StackOptions, complete_plan
 from sim.cli.runs.run import run
 from sim.cli.stack.up import up
 from sim.errors import BadInput
 from sim.run.placement import assign, places_for
 from sim.run.selection import select
 from sim.scenarios import SCENARIOS
+from sim.topology.load import read_topology_file
 from sim.topology.plan.pod_labels import NAME
 
 _DOCUMENT = read_topology_file(None)

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from sim.backends.containers.host_facts import Host
 from sim.backends.containers.saved.calibrations import latest_calibration, save_calibration
 from sim.checks.capacity.calibration import read_calibration
 from sim.checks.capacity.run_calibration import model_error
@@ -13,7 +14,6 @@ from sim.checks.operations import RIG_FAULT
 from sim.cli.performance.calibrating import measured_calibration
 from sim.errors import RigError
 from sim.history import Observation, Outcome
-from sim.record import Host
 from tests.unit.checks.capacity.levels_sample import at_rest, level, limits
 
 _SEEN = (*at_rest(), *limits(), level(4), level(8), level(20))

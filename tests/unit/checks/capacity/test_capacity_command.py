@@ -14,7 +14,7 @@ from sim.checks.capacity.run_calibration import SCENARIO
 from sim.cli.performance.capacity import capacity
 from sim.errors import BadInput
 from sim.history import History
-from sim.record import HISTORY_FILE
+from sim.report.stored_files import HISTORY_FILE
 from tests.unit.checks.capacity.costs_sample import calibration
 from tests.unit.checks.capacity.levels_sample import at_rest, level, limits
 from tests.unit.checks.comparison.builds import build, write_build

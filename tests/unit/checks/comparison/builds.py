@@ -9,8 +9,9 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+from sim.backends.containers.host_facts import Host
 from sim.checks.comparison.runs import Build, Repeat
-from sim.record import RECORD_FILE, Host, Record, ScenarioResult
+from sim.record import RECORD_FILE, Record, ScenarioResult
 from sim.verdict import Fidelity, Status
 
 BROKER = "throughput/broker"

@@ -18,8 +18,8 @@ from sim.checks.comparison.runs import Build, differing_conditions, interleaved
 from sim.checks.statistics import ratios
 from sim.errors import BadInput
 from sim.history import History, Observation, Outcome
-from sim.record import HISTORY_FILE
 from sim.report.comparison import heads
+from sim.report.stored_files import HISTORY_FILE
 from sim.verdict import Status
 from tests.unit.checks.comparison.builds import BROKER, build, interleaved_builds, repeat
 

@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner
 from sim.scenarios.throughput.requests import requests_of
 
-from sim.backends.preparing import StackOptions, TopologyFile
+from sim.backends.preparing import StackOptions
 from sim.checks.comparison.judgement import compare
 from sim.checks.comparison.model import Call, Comparison, Question
 from sim.checks.comparison.runs import interleaved, read_build
@@ -21,7 +21,7 @@ from sim.clock import SteppedClock
 from sim.errors import BadInput
 from sim.run.execution import Run
 from sim.run.interleaved_runs import BuildUnderTest, run_interleaved, second_goes_first
-from sim.topology.load import parse_topology, topology_text
+from sim.topology.load import TopologyFile, parse_topology, topology_text
 from sim.verdict import Status
 from tests.memory.backend import fake_stack
 from tests.memory.platform import FakePlatform

@@ -8,7 +8,7 @@ from click.testing import CliRunner
 from sim.cli.app import cli
 from sim.cli.stack.trace_view import WIDTH, summary, trace_document, waterfall
 from sim.errors import BadInput
-from sim.report.summary import duration_text
+from sim.report.labels import duration_text
 from sim.servers.protocols.trace_protocol import Trace, TraceSpan, in_tree_order
 
 _TRACE = Trace(

@@ -11,8 +11,8 @@ import pytest
 
 from sim.backends.containers.saved.secrets import generate
 from sim.backends.containers.saved.state import authority_file
+from sim.backends.server_rows import ServerRow
 from sim.cli.stack.welcome import Welcome, welcome
-from sim.record import ServerRow
 from sim.topology.plan.model import Plan, ServerSpec
 from tests.unit.samples.topologies.plan_sample import plan
 

@@ -20,7 +20,7 @@ from sim.manifest_stack.checkpoints.members import (
 )
 from sim.manifest_stack.saved import SavedDeployment
 from sim.manifest_stack.workloads import Workloads
-from sim.servers.kinds import STORES
+from sim.servers.stores import STORES
 from sim.topology.object_id import ObjectId
 
 _CLAIMS = claims_of([{"metadata": {"namespace": "shop", "name": "data"}, "spec": {"volumeName": "pvc-1"}}])

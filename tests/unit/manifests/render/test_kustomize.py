@@ -12,7 +12,7 @@ import pytest
 import yaml
 from click.testing import CliRunner, Result
 
-from sim.backends.preparing import StackOptions, planner, read_topology_file
+from sim.backends.preparing import StackOptions, planner
 from sim.cli.render import render
 from sim.errors import BadInput
 from sim.manifests.read.policies import load_manifests
@@ -24,7 +24,7 @@ from sim.manifests.render.kustomize.tree import kustomize_tree
 from sim.manifests.render.owned_files import write_owned
 from sim.servers.planning.pods import build_plan
 from sim.servers.vault.entries import vault_places
-from sim.topology.load import load_topology
+from sim.topology.load import load_topology, read_topology_file
 from sim.topology.plan.cluster import cluster_of
 from sim.topology.plan.model import Plan
 from sim.topology.policy.kustomize import ORIGIN, Recipe

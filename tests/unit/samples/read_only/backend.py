@@ -9,8 +9,9 @@ from pathlib import Path
 from sim.backends.capabilities import Capability
 from sim.backends.control import PARTS, without
 from sim.backends.interface import NO_CLUSTER, Backend, FoundStack, NewStack, ShowStartup, StackRequest, StackSummary
-from sim.backends.preparing import Say, TopologyFile
 from sim.backends.stack_under_test import StackUnderTest
+from sim.support.wording import Say
+from sim.topology.load import TopologyFile
 from sim.topology.model import Topology
 from tests.memory.backend import fake_stack
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from sim.backends.preparing import StackOptions, TopologyFile, check_names, complete_plan
+from sim.backends.preparing import StackOptions, check_names, complete_plan
 from sim.errors import BadInput
 from sim.servers.planning.pods import build_plan, secret_names_of
 from sim.servers.vault.entries import entries, login_secret, operator_secret
+from sim.topology.load import TopologyFile
 from tests.unit.samples.topologies.plan_sample import SUBNET, file, images, packaged, plan
 from tests.unit.samples.topologies.topology_variants import variant
 

@@ -10,11 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.preparing import StackOptions, planner, read_topology_file
+from sim.backends.preparing import StackOptions, planner
 from sim.errors import BadInput
 from sim.manifests.read.policies import load_manifests
 from sim.manifests.render.documented import documented_images
 from sim.manifests.render.policies import policy_files
+from sim.topology.load import read_topology_file
 from sim.topology.policy import files
 from sim.topology.policy.objects import Cluster, Direction, Pod, PodPort, Protocol
 from tests.unit.samples.policies.policy_sample import folder, loaded, namespace, pod, policy

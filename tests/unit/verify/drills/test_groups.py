@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from sim.backends.control import HostLoad
+from sim.backends.containers.host_facts import HostLoad
 from sim.backends.kubernetes.resources import PODS
 from sim.history import Outcome
 from sim.verify.cluster.shared_nodes import NodeUse, SharedNodes

@@ -7,7 +7,7 @@ from sim.backends.kubernetes.operators.real.traefik_kinds import definitions
 from sim.backends.kubernetes.operators.traefik import traefik_location, traefik_server
 from sim.backends.kubernetes.resources import Object
 from sim.manifests.render.kustomize.objects import kubernetes_object
-from sim.servers.traefik.plan import KIND
+from sim.servers.traefik.entry_points import KIND
 
 _GROUP, _NETWORKING = "traefik.io", "networking.k8s.io"
 _WATCHED = {
