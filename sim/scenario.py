@@ -13,8 +13,9 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
 
 from sim.backends.capabilities import Capability
+from sim.backends.containers.container.state import Limits, OneOffResult, ServerState, Usage
 from sim.backends.containers.host_facts import HostLoad
-from sim.backends.control import Control, Limits, OneOffResult, ServerState, Usage
+from sim.backends.control import Control
 from sim.backends.effects import Effect, Safeguard
 from sim.clock import Clock
 from sim.errors import RigError, Unreachable

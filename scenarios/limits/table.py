@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from sim.scenario import Capability, Scenario, ScenarioContext
-from sim.servers.mysql.plan import RIG_FLAGS
+from sim.servers.mysql.startup import RIG_FLAGS
 from sim.topology.plan.model import ServerKind, ServerSpec
 
 from ..declaring import needing

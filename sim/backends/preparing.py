@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from sim.errors import BadInput, RigError
 from sim.servers.kinds import KINDS
-from sim.servers.mysql.plan import server_flags
+from sim.servers.mysql.startup import server_flags
 from sim.servers.planning.budget import budget, does_not_fit
 from sim.servers.planning.differences import EVERY_SERVER, POLICIES
 from sim.servers.planning.pods import COMPONENTS, build_plan, server_kinds

@@ -13,8 +13,8 @@ from datetime import UTC, datetime
 
 import docker
 
+from sim.backends.containers.container.state import ServerState
 from sim.backends.containers.pod.pod_termination import LONGEST_WAIT_S
-from sim.backends.control import ServerState
 from sim.backends.kubernetes.inspection.pod_status import has_ended, is_ending, is_ready
 from sim.backends.kubernetes.platform.control import ClusterControl
 from sim.backends.kubernetes.platform.pods import ServerPods

@@ -18,9 +18,9 @@ from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, TextIO
 
-from sim.backends.containers.saved.state import state_root
 from sim.clock import SystemClock
 from sim.errors import RigError
+from sim.support.state_folder import state_root
 from sim.support.waiting import poll
 from sim.testing import QUICK
 from sim.testing.keeper import KEEPER, REQUEST, RESULT, USERS, Request, save

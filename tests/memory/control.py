@@ -8,8 +8,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import NoReturn
 
+from sim.backends.containers.container.state import Limits, OneOffResult, ServerState, Usage
 from sim.backends.containers.host_facts import HostLoad
-from sim.backends.control import ContainerManifest, Limits, OneOffResult, ServerState, Usage
+from sim.backends.control import ContainerManifest
 from sim.backends.undo import ActiveFault
 from sim.errors import RigError
 from sim.servers.protocol import Servers

@@ -16,12 +16,13 @@ from sim.backends.compose.capabilities import LACKS
 from sim.backends.compose.project import ComposeProject
 from sim.backends.containers.container.container_limits import usage
 from sim.backends.containers.container.container_view import ContainerView
+from sim.backends.containers.container.state import Usage
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.host import describe
 from sim.backends.containers.host import load as host_load
 from sim.backends.containers.host_facts import Host, HostLoad
 from sim.backends.containers.rows import server_row
-from sim.backends.control import Control, Usage, without
+from sim.backends.control import Control, without
 from sim.backends.server_rows import ServerRow, StartupSpan
 from sim.errors import RigError, Unreachable
 from sim.servers.clients import LiveServers

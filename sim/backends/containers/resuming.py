@@ -14,6 +14,7 @@ from functools import partial
 
 from sim.backends.containers import labels
 from sim.backends.containers.balancer import wait_for_balancer
+from sim.backends.containers.container.state import ServerState
 from sim.backends.containers.container.stopped_files import edit_file
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.inventory import has_stopped_balancer, is_stopped
@@ -23,7 +24,6 @@ from sim.backends.containers.pod.pods import PodEngine
 from sim.backends.containers.saved import active_faults, state
 from sim.backends.containers.stack import DocumentedStack
 from sim.backends.containers.startup import CREATORS, Progress, Starter
-from sim.backends.control import ServerState
 from sim.backends.undo import ActiveFault, UndoStep, apply_all
 from sim.errors import BadInput, RigError
 from sim.servers.kinds import KINDS, kinds_in

@@ -14,6 +14,7 @@ from docker.models.containers import Container
 from sim.backends.containers import labels
 from sim.backends.containers.container.container_limits import change_limits, usage
 from sim.backends.containers.container.container_view import ContainerView
+from sim.backends.containers.container.state import Usage
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.host import load as host_load
 from sim.backends.containers.host_facts import HostLoad
@@ -22,7 +23,6 @@ from sim.backends.containers.inventory import published_ports, server_states
 from sim.backends.containers.on_host import cgroups
 from sim.backends.containers.pod.pod_termination import terminate
 from sim.backends.containers.saved import active_faults
-from sim.backends.control import Usage
 from sim.backends.undo import ActiveFault
 from sim.errors import RigError, Unreachable
 from sim.servers.endpoint import Endpoint

@@ -21,9 +21,9 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Literal, Protocol
 
+from sim.backends.containers.container.state import ServerState
 from sim.backends.containers.output.log_excerpt import log_excerpt, rejected_alert_rule
 from sim.backends.containers.saved.state import Span
-from sim.backends.control import ServerState
 from sim.clock import Clock
 from sim.errors import BadInput, NotReady, SimError
 from sim.servers.endpoint import Probe

@@ -11,7 +11,7 @@ from sim.backends.images.ensure import ensure_ways
 from sim.backends.images.golden import golden_mysql, image_id
 from sim.backends.images.lock import Lock, load_lock
 from sim.errors import RigError
-from sim.servers.mysql.plan import server_flags
+from sim.servers.mysql.startup import server_flags
 from sim.topology.model import Topology
 from sim.topology.resolved_image import ResolvedImage
 from sim.topology.software import component_images

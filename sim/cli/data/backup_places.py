@@ -35,7 +35,7 @@ key_option = click.option(
 
 def backup_key(given: Path | None) -> BackupKey:
     from sim.actions.backup.keys import own_key, read_key  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.saved.state import state_root  # noqa: PLC0415
+    from sim.support.state_folder import state_root  # noqa: PLC0415
 
     return read_key(given) if given else own_key(state_root().parent / _KEY_FILE)
 

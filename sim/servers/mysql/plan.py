@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from sim.servers.mysql.startup import DATA_PATH, documented_flags
+from sim.servers.mysql.startup import DATA_PATH, RIG_FLAGS, documented_flags, server_flags
 from sim.topology.model import Database, DatabaseServer, EnvironmentName, Topology
 from sim.topology.names import keeps_binary_log
 from sim.topology.plan.draft import Differences, Draft, pod_name, secret_name
 from sim.topology.plan.model import FileSpec, Healthcheck, PortSpec, ServerSpec
 from sim.topology.plan.pod_labels import DATABASE, own_labels
-from sim.topology.resolved_image import ResolvedImage
 
 INIT_FILE = "/run/sim/init.sql"
 METADATA_SCHEMA = "mysql_innodb_cluster_metadata"
@@ -16,18 +15,6 @@ METADATA_SCHEMA = "mysql_innodb_cluster_metadata"
 EXPORTER_USER = "exporter"
 EXPORTER_SECRET = secret_name("mysql-exporter", "password")
 
-# Flags that are not in the topology, and do not conflict with it: they reduce the memory of eleven servers. Durability
-# settings keep their safe defaults.
-RIG_FLAGS = (
-    "--innodb-buffer-pool-size=64M",
-    "--performance-schema=OFF",
-    "--mysqlx=OFF",
-    "--secure-file-priv=NULL",
-    # The documented image sets it, too. Without it each login waits for a reverse DNS lookup of the client's address.
-    "--skip-name-resolve",
-    # Native asynchronous I/O uses a host-wide limit (fs.aio-max-nr), which the databases of two stacks exhaust.
-    "--innodb-use-native-aio=OFF",
-)
 # For a user's own tests. Only the performance schema tells a reset which session holds a named lock or LOCK TABLES; its
 # statistics would take 150 MiB. These flags leave the data directory as it is.
 _LOCK_TRACKING = (
@@ -41,8 +28,6 @@ _LOCK_TRACKING = (
         for length in ("", "-long")
     ),
 )
-# MariaDB aborts on the first flag and reads NULL in the second as a directory name.
-_MYSQL_ONLY = ("--mysqlx", "--secure-file-priv")
 _USUAL_PORT = 3306
 NO_BINARY_LOG = frozenset({"--skip-log-bin", "--disable-log-bin"})
 
@@ -53,14 +38,6 @@ def arguments_in(topology: Topology, environment: EnvironmentName) -> tuple[str,
     if not keeps_binary_log(topology, environment):
         return args
     return tuple(arg for arg in args if arg not in NO_BINARY_LOG)
-
-
-def server_flags(image: ResolvedImage, args: tuple[str, ...]) -> tuple[str, ...]:
-    """The flags that, with the image, determine a new data directory's content: part of the golden snapshot's key."""
-    kept, _ = documented_flags(image, args)
-    if image.software == "mysql":
-        return (*kept, *RIG_FLAGS)
-    return (*kept, *(flag for flag in RIG_FLAGS if not flag.startswith(_MYSQL_ONLY)))
 
 
 def plan_mysql(draft: Draft) -> tuple[ServerSpec, ...]:

@@ -11,8 +11,8 @@ from dataclasses import replace
 from typing import Final
 
 from sim.errors import RigError
-from sim.servers.mysql.plan import INIT_FILE, NO_BINARY_LOG, schema_sql, server_flags
-from sim.servers.mysql.startup import DATA_PATH
+from sim.servers.mysql.plan import INIT_FILE, NO_BINARY_LOG, schema_sql
+from sim.servers.mysql.startup import DATA_PATH, server_flags
 from sim.servers.mysql_cluster import configuration, router
 from sim.servers.mysql_cluster.configuration import ACCOUNT_SECRET, MEMBER, REPLICA
 from sim.topology.model import DatabaseCluster

@@ -14,13 +14,13 @@ from functools import cache
 from pathlib import Path
 
 import sim
-from sim.backends.containers.saved.state import state_root
 from sim.errors import BadInput
 from sim.manifests.discover.clusters import writers_to
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.encrypted import generated_password
 from sim.manifests.read.objects import Objects, generated_keys
+from sim.support.state_folder import state_root
 from sim.topology.marked_yaml import Plain
 from sim.topology.object_id import ObjectId
 from sim.topology.policy.kinds import decides_elsewhere

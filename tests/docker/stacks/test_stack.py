@@ -30,7 +30,7 @@ from sim.topology.load import topology_text
 from tests.docker.deadlines import DEADLINE_S
 
 _SEED = int(os.environ.get("SIM_TEST_SEED", "3"))
-_WATCHDOG = "sim.backends.containers.watchdog"
+_WATCHDOG = "sim.cli.watchdog"
 
 
 @pytest.fixture(scope="module")

@@ -10,8 +10,8 @@ from docker.errors import APIError, DockerException
 from requests.exceptions import RequestException
 
 from sim.backends.containers import labels
+from sim.backends.containers.container.state import Usage
 from sim.backends.containers.engine import engine_message
-from sim.backends.control import Usage
 from sim.errors import RigError
 from sim.services.alert_sink.memory import working_set_bytes
 

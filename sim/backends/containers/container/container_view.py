@@ -11,10 +11,10 @@ from docker.errors import DockerException
 from docker.models.containers import Container
 
 from sim.backends.containers.container.exec_stream import stream_command
+from sim.backends.containers.container.state import ServerState
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.host_channels import Channel, open_socket
 from sim.backends.containers.output import log_lines
-from sim.backends.control import ServerState
 from sim.errors import RigError, Unreachable
 
 _NANO = 1_000_000_000

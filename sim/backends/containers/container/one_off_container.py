@@ -12,8 +12,8 @@ from docker.errors import APIError, DockerException
 from docker.models.containers import Container
 from requests.exceptions import RequestException
 
+from sim.backends.containers.container.state import Limits, OneOffResult, ServerState
 from sim.backends.containers.container.ulimits import ulimits
-from sim.backends.control import Limits, OneOffResult, ServerState
 from sim.errors import RigError
 
 _POLL_S = 0.25

@@ -140,6 +140,6 @@ def _stack_of(client: docker.DockerClient, own: str, unseen_run: psutil.Process 
 def _has_watchdog_for(run: psutil.Process, stack: str) -> bool:
     for child in run.children(recursive=True):
         with suppress(psutil.Error):
-            if {"sim.backends.containers.watchdog", stack} <= set(child.cmdline()):
+            if {"sim.cli.watchdog", stack} <= set(child.cmdline()):
                 return True
     return False

@@ -11,9 +11,10 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Protocol
 
+from sim.backends.containers.container.state import Limits
 from sim.backends.containers.host_facts import Host
 from sim.backends.containers.network.stack_network import StackNetworking
-from sim.backends.control import Control, Limits
+from sim.backends.control import Control
 from sim.backends.reset_report import LIMITS, POLICIES, SETTINGS, Restored
 from sim.errors import SimError
 from sim.servers.clients import LiveServers

@@ -14,10 +14,10 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
 
+from sim.backends.containers.container.state import ServerState
 from sim.backends.containers.development.local_output import follow_output, is_written, kept_output, output_file
 from sim.backends.containers.saved import active_faults, cluster_state, state
 from sim.backends.containers.stack_containers import StackContainers
-from sim.backends.control import ServerState
 from sim.errors import RigError, Unreachable
 
 _POLL_S = 0.25

@@ -18,6 +18,7 @@ from docker.errors import DockerException, ImageNotFound, NotFound
 from sim.backends.containers import labels
 from sim.backends.containers.container.container_limits import make_variant
 from sim.backends.containers.container.one_off_container import run_one_off
+from sim.backends.containers.container.state import Limits, OneOffResult
 from sim.backends.containers.data.spare_database import spare_database
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.inventory import refuse_stopped
@@ -33,7 +34,7 @@ from sim.backends.containers.pod.stock_server import StockContainer, stock_serve
 from sim.backends.containers.power_loss.stack_disks import StackDisks
 from sim.backends.containers.saved.state import resume_marker
 from sim.backends.containers.stack_containers import PodSettings, StackContainers
-from sim.backends.control import ContainerManifest, Limits, OneOffResult
+from sim.backends.control import ContainerManifest
 from sim.clock import SystemClock
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.clients import LiveServers

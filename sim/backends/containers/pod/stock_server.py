@@ -12,9 +12,10 @@ from requests.exceptions import RequestException
 
 from sim.backends.containers.container.local_container import container_of
 from sim.backends.containers.container.one_off_container import run_until_ready
+from sim.backends.containers.container.state import OneOffResult
 from sim.backends.containers.container.ulimits import ulimits
 from sim.backends.containers.engine import engine_message
-from sim.backends.control import ContainerManifest, OneOffResult
+from sim.backends.control import ContainerManifest
 from sim.backends.images.golden import LABEL_GOLDEN_OF
 from sim.backends.images.official import like_official
 from sim.errors import RigError

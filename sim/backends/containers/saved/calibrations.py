@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from sim.backends.containers.saved.state import state_root
 from sim.errors import RigError
+from sim.support.state_folder import state_root
 
 
 def calibrations_root() -> Path:

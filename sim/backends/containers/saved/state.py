@@ -23,6 +23,7 @@ from sim.clock import SystemClock
 from sim.errors import BadInput, RigError
 from sim.servers.traefik.certificate import authority_of
 from sim.support.redaction import GATE
+from sim.support.state_folder import state_root
 from sim.support.waiting import poll
 from sim.topology.plan.model import Plan
 
@@ -64,14 +65,6 @@ _OWNER_TIMEOUT_S = 0.5
 # owner_alive() also takes the lock: for a moment, or for seconds on a busy machine. That does not make it an owner.
 _LOCK_TIMEOUT_S = 30.0
 _LOCK_POLL_S = 0.02
-
-
-def state_root() -> Path:
-    """``$XDG_STATE_HOME/sim/stacks``. A relative path is ignored, as the XDG Base Directory Specification requires."""
-    base = Path(os.environ.get("XDG_STATE_HOME", ""))
-    if not base.is_absolute():
-        base = Path.home() / ".local" / "state"
-    return base / "sim" / "stacks"
 
 
 def owner_labels(stack_id: str) -> dict[str, str]:

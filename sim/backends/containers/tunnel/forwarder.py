@@ -25,9 +25,9 @@ from sim.backends.containers.container.attached import close_attached
 from sim.backends.containers.engine import Address, engine_message, open_engine
 from sim.backends.containers.host_helper import start_on_host
 from sim.backends.containers.on_host import multiplexing
-from sim.backends.containers.saved.state import state_root
 from sim.backends.containers.tunnel.sharing import Status, Tunnel
 from sim.errors import SimError
+from sim.support.state_folder import state_root
 from sim.topology.plan.model import LOOPBACK
 
 if TYPE_CHECKING:

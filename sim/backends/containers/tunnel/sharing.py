@@ -18,10 +18,10 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import IO
 
-from sim.backends.containers.saved.state import state_root
 from sim.clock import SystemClock
 from sim.errors import RigError
 from sim.support.pipes import child_environment
+from sim.support.state_folder import state_root
 from sim.support.waiting import poll
 
 CROSSED = "sim's load has crossed a tunnel through the engine's API"

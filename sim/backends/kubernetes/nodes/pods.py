@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 
 from docker.errors import DockerException
 
+from sim.backends.containers.container.state import Limits, Usage
 from sim.backends.containers.engine import engine_message
 from sim.backends.containers.host_helper import HostHelper, host_helper
 from sim.backends.containers.network.network_namespaces import NetworkNamespaces, PauseContainer
 from sim.backends.containers.on_host import cgroups, resources
-from sim.backends.control import Limits, Usage
 from sim.backends.kubernetes.cluster import Cluster
 from sim.backends.kubernetes.nodes import log_files
 from sim.backends.kubernetes.nodes.configuration import PODS_GROUP

@@ -8,10 +8,10 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, NoReturn
 
+from sim.backends.containers.container.state import ServerState, Usage
 from sim.backends.containers.host_channels import Channel, open_socket
 from sim.backends.containers.pod.pod_termination import LONGEST_WAIT_S
 from sim.backends.containers.stack_containers import PodSettings, StackContainers
-from sim.backends.control import ServerState, Usage
 from sim.backends.kubernetes.nodes.pods import NodePods, container_id
 from sim.backends.kubernetes.platform.view import PodView, main_container, main_status
 from sim.backends.kubernetes.ports.published import published_endpoints

@@ -8,8 +8,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 
+from sim.backends.containers.container.state import ServerState
 from sim.backends.containers.output.log_lines import parse_log
-from sim.backends.control import ServerState
 from sim.backends.kubernetes import streams
 from sim.backends.kubernetes.api import KubernetesApi
 from sim.backends.kubernetes.inspection.pod_status import statuses_after_init

@@ -11,10 +11,11 @@ from datetime import datetime
 from typing import NoReturn
 
 from sim.backends.capabilities import Capability
+from sim.backends.containers.container.state import Usage
 from sim.backends.containers.host import describe_without_engine
 from sim.backends.containers.host_facts import Host, HostLoad
 from sim.backends.containers.rows import PROBED_AT_ONCE, server_row
-from sim.backends.control import Usage, without
+from sim.backends.control import without
 from sim.backends.effects import Effect
 from sim.backends.interface import FoundStack
 from sim.backends.kubernetes.api import Context, KubernetesApi

@@ -82,7 +82,7 @@ def test_a_child_that_has_ended_between_two_readings_is_booked_to_its_parents_ow
 
 @pytest.mark.skipif(sys.platform != "linux", reason="it reads /proc")
 def test_a_stack_whose_watchdog_the_run_has_started_is_the_runs() -> None:
-    like_a_watchdog = [sys.executable, "-S", "-c", "input()", "-m", "sim.backends.containers.watchdog", "beside"]
+    like_a_watchdog = [sys.executable, "-S", "-c", "input()", "-m", "sim.cli.watchdog", "beside"]
     with subprocess.Popen(like_a_watchdog, stdin=subprocess.PIPE) as watchdog:
         ours, theirs = Accounts(os.getpid(), "ours"), Accounts(2**30, "theirs")
         ours.since_last_reading()

@@ -24,7 +24,7 @@ _NO_ENGINE = "unix:///nowhere/docker.sock"
 def _watchdog(state_home: Path) -> Iterator[subprocess.Popen[bytes]]:
     """A watchdog that cannot remove anything, because no container engine listens at its address."""
     process = subprocess.Popen(
-        [sys.executable, "-m", "sim.backends.containers.watchdog", "x"],
+        [sys.executable, "-m", "sim.cli.watchdog", "x"],
         stdin=subprocess.PIPE,
         stderr=subprocess.PIPE,
         env={**os.environ, "DOCKER_HOST": _NO_ENGINE, "XDG_STATE_HOME": str(state_home)},

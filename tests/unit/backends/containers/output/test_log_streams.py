@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
+from sim.backends.containers.container.state import ServerState
 from sim.backends.containers.development.local_output import copied_to, output_file
 from sim.backends.containers.output.log_streams import follow_logs, merge_logs
 from sim.backends.containers.saved import state
-from sim.backends.control import ServerState
 from sim.errors import Unreachable
 
 _LOGS = {
