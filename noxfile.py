@@ -48,10 +48,10 @@ _FEWER_PLUGINS = ("-pno:schemathesis", "-pno:anyio", "-pno:locust")
 _CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "sim")
 _LOCK_FILE = "constraints.txt"
 _IN_CONTAINERS = (
-    "sim/actions/faults/packet_delay.py",
-    "sim/backends/containers/on_host/",
-    "sim/backends/containers/power_loss/program.py",
-    "sim/backends/kubernetes/probing/in_pod/",
+    "sim/faults/packet_delay.py",
+    "sim/engine/on_host/",
+    "sim/stacks/loop_disks/program.py",
+    "sim/cluster/probing/in_pod/",
     "sim/services/prober/",
 )
 

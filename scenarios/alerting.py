@@ -7,7 +7,7 @@ from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass
 
 from sim.checks import operations as ops
-from sim.checks.alerted import AFTER, BEFORE, DURING, FIRING, INACTIVE, RESOLVED
+from sim.documented.checks.alerted import AFTER, BEFORE, DURING, FIRING, INACTIVE, RESOLVED
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext

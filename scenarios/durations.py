@@ -1,4 +1,4 @@
-"""Estimates on two cores for scenarios that state no duration. A measured one (``sim.run.durations``) counts first."""
+"""Estimates on two cores for scenarios that state no duration. A measured one counts first."""
 
 from __future__ import annotations
 

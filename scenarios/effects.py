@@ -10,7 +10,7 @@ import fnmatch
 from collections.abc import Mapping
 from dataclasses import replace
 
-from sim.backends.kubernetes.shared.capabilities import LACKS
+from sim.documented.kubernetes.shared.capabilities import LACKS
 from sim.scenario import Effect, Scenario
 
 _READS, _ADDS, _CHANGES = Effect.READS, Effect.ADDS_TEST_DATA, Effect.CHANGES_USER_DATA

@@ -1,7 +1,7 @@
 """What each scenario's claim is about, by name pattern; the first pattern that matches decides.
 
 This is what a result is about at best. With the user's own images or policies, with other software in a server's
-place, or with a correction of the document, :func:`sim.checks.subjects.subject_of` says so instead.
+place, or with a correction of the document, :func:`sim.documented.checks.subjects.subject_of` says so instead.
 """
 
 from __future__ import annotations

@@ -12,12 +12,12 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 from sim.errors import BadInput
+from sim.manifests.policies.fields import Field
 from sim.support.decoding import UndecodableError, decode_text
+from sim.support.marked_yaml import read_marked_documents
 from sim.support.redaction import MARK
 from sim.support.settings.accepted_keys import DATE_PATTERN, ENTRY_KEYS
 from sim.support.settings.project import Project
-from sim.topology.marked_yaml import read_marked_documents
-from sim.topology.policy.fields import Field
 
 FILE = "sim-accepted.yaml"
 NOT_VERIFIED = "not-verified"

@@ -12,15 +12,15 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
 
-from sim.backends.capabilities import Capability
-from sim.backends.containers.container.state import Limits, OneOffResult, ServerState, Usage
-from sim.backends.containers.host_facts import HostLoad
-from sim.backends.control import Control
-from sim.backends.effects import Effect, Safeguard
 from sim.clock import Clock
+from sim.engine.container.state import Limits, OneOffResult, ServerState, Usage
+from sim.engine.host_facts import HostLoad
 from sim.errors import RigError, Unreachable
 from sim.history import TIME_DECIMALS, History, Observation, Outcome
 from sim.servers.protocol import Servers
+from sim.stacks.capabilities import Capability
+from sim.stacks.control import Control
+from sim.stacks.effects import Effect, Safeguard
 from sim.support.contention import Contention, Meter, NoMeter
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan, ServerKind
@@ -29,7 +29,7 @@ from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Subject, Verdict
 
 if TYPE_CHECKING:
-    from sim.backends.kubernetes.protocol import ClusterUnderTest
+    from sim.cluster.protocol import ClusterUnderTest
 
 # A scenario's author imports from this module alone, so it offers the types of ``context.control`` as well.
 __all__ = [

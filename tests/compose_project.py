@@ -12,9 +12,9 @@ import docker
 import yaml
 from docker.models.containers import Container
 
-from sim.backends.containers.saved.secrets import generate
-from sim.backends.images.ensure import ensure_images
-from sim.manifests.render.compose import render_compose, render_secrets
+from sim.documented.render.compose import render_compose, render_secrets
+from sim.engine.images.ensure import ensure_images
+from sim.stacks.saved.secrets import generate
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan
 

@@ -7,8 +7,8 @@ from functools import partial
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.alerted import FIRING
-from sim.checks.facts import ask
+from sim.documented.checks.alerted import FIRING
+from sim.documented.checks.facts import ask
 from sim.scenario import ScenarioContext
 from sim.servers.protocols.monitoring_protocol import MetricsServer
 from sim.services.alert_sink.restarts import METRIC as RESTARTS

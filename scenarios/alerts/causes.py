@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
-from sim.actions.faults.backlog import Backlog
-from sim.actions.faults.crash_loop import CrashLoop
-from sim.actions.faults.fault import Handle
-from sim.actions.faults.kill import Kill
-from sim.actions.faults.latency import Latency
-from sim.actions.faults.memory_squeeze import MemorySqueeze
 from sim.checks import operations as ops
-from sim.checks.alerted import AFTER, DURING
-from sim.checks.blast_radius import KINDS
+from sim.documented.checks.alerted import AFTER, DURING
+from sim.documented.checks.blast_radius import KINDS
+from sim.faults.backlog import Backlog
+from sim.faults.crash_loop import CrashLoop
+from sim.faults.fault import Handle
+from sim.faults.kill import Kill
+from sim.faults.latency import Latency
+from sim.faults.memory_squeeze import MemorySqueeze
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.services.alert_sink.memory import USED

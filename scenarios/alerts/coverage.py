@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
+from sim.documented.record import LeftOut
 from sim.not_checked import NotChecked
-from sim.record import LeftOut
 from sim.scenario import Scenario
 from sim.topology.model import AlertRule, Topology
 

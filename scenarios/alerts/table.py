@@ -6,7 +6,7 @@ same time (``alerts/at-once``). ``failover/database-alert`` tries the alert for 
 
 from __future__ import annotations
 
-from sim.checks.alerted import Shown, judge_alerted, slow_answers
+from sim.documented.checks.alerted import Shown, judge_alerted, slow_answers
 from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.topology.plan.model import ServerKind
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from sim.backends.kubernetes.resources import Object, name_of
-from sim.checks.corrections import affected_environments
+from sim.cluster.resources import Object, name_of
+from sim.documented.checks.corrections import affected_environments
+from sim.documented.topology.budgets import blocking_budgets
 from sim.scenario import ScenarioContext
 from sim.support.waiting import wait_until
-from sim.topology.budgets import blocking_budgets
 from sim.topology.requirements import databases
 
 from ..kubernetes.budgets import OWN_PODS, REFUSAL, REFUSED_FOR_S, cordoned, drain, nodes_of

@@ -6,12 +6,12 @@ import re
 import secrets
 from collections.abc import Sequence
 
-from sim.backends.control import ContainerManifest, StockServer
-from sim.checks.corrections import affected_environments
+from sim.documented.checks.corrections import affected_environments
+from sim.documented.servers.mysql.plan import arguments_in
 from sim.errors import RigError
 from sim.scenario import Capability, ScenarioContext
-from sim.servers.mysql.plan import arguments_in
 from sim.servers.mysql.startup import documented_flags
+from sim.stacks.control import ContainerManifest, StockServer
 from sim.topology.model import Database
 from sim.topology.plan.model import FileSpec, ServerSpec
 

@@ -9,17 +9,17 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from sim.backends.probing.model import Edge, Listener, Question, Reach
-from sim.backends.probing.network import PodNetwork
-from sim.checks.corrections import affected_environments
+from sim.documented.checks.corrections import affected_environments
+from sim.documented.topology.plan.policies import documented_policies
 from sim.errors import RigError
+from sim.policies.objects import Pod, Protocol
 from sim.scenario import Capability, Scenario, ScenarioContext
+from sim.stacks.probing.model import Edge, Listener, Question, Reach
+from sim.stacks.probing.network import PodNetwork
 from sim.topology.model import EnvironmentName, Service, Topology
 from sim.topology.names import base_namespace, cache_of, main_namespace
 from sim.topology.plan import pod_labels
 from sim.topology.plan.pod_labels import operator_labels, own_labels
-from sim.topology.plan.policies import documented_policies
-from sim.topology.policy.objects import Pod, Protocol
 from sim.topology.requirements import Requirement
 
 from ..isolation.edge_probes import ask

@@ -5,11 +5,11 @@ from __future__ import annotations
 import secrets
 from collections.abc import Sequence
 
-from sim.backends.control import ContainerManifest, StockServer
 from sim.checks.durability import EVERYSEC_LOSS_S
+from sim.documented.servers.redis.arguments import PASSWORD, PROGRAM, Arguments
 from sim.errors import RigError
 from sim.scenario import Capability, ScenarioContext
-from sim.servers.redis.arguments import PASSWORD, PROGRAM, Arguments
+from sim.stacks.control import ContainerManifest, StockServer
 from sim.topology.names import cache_of
 from sim.topology.plan.model import FileSpec
 

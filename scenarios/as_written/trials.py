@@ -7,10 +7,10 @@ from functools import partial
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.corrections import must_change
+from sim.documented.checks.corrections import must_change
+from sim.documented.record import AS_WRITTEN
 from sim.history import Outcome
 from sim.not_checked import NotChecked
-from sim.record import AS_WRITTEN
 from sim.scenario import Scenario, ScenarioContext
 from sim.topology.requirements import Requirement
 

@@ -7,9 +7,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.facts import Judge, ask, until
 from sim.checks.findings import Findings
-from sim.checks.tables import prometheuses
+from sim.documented.checks.facts import Judge, ask, until
+from sim.documented.checks.tables import prometheuses
 from sim.history import Outcome, only
 from sim.scenario import Evidence, ScenarioContext
 from sim.servers.protocols.monitoring_protocol import MetricsServer

@@ -6,8 +6,8 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks import tables
-from sim.checks.facts import Fact, ask, equals, every, observe_state, running, until
+from sim.documented.checks import tables
+from sim.documented.checks.facts import Fact, ask, equals, every, observe_state, running, until
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.protocols.monitoring_protocol import AlertServer, Delivery
 from sim.topology.plan.model import ServerKind, ServerSpec

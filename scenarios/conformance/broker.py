@@ -6,8 +6,8 @@ from collections.abc import Callable
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks import tables
-from sim.checks.facts import (
+from sim.documented.checks import tables
+from sim.documented.checks.facts import (
     Fact,
     Inconclusive,
     ask,

@@ -6,14 +6,8 @@ from collections.abc import Callable
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks import tables
-from sim.checks.facts import (
-    Fact,
-    accepted,
-    ask,
-    every,
-    refused,
-)
+from sim.documented.checks import tables
+from sim.documented.checks.facts import Fact, accepted, ask, every, refused
 from sim.scenario import ScenarioContext
 from sim.servers.protocols.messaging_protocol import BrokerCluster
 from sim.topology.plan.model import ServerSpec

@@ -7,15 +7,8 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks import tables
-from sim.checks.facts import (
-    Fact,
-    ask,
-    at_least,
-    equals,
-    every,
-    setting,
-)
+from sim.documented.checks import tables
+from sim.documented.checks.facts import Fact, ask, at_least, equals, every, setting
 from sim.errors import Unreachable
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.protocols.messaging_protocol import BrokerCluster

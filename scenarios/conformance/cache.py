@@ -8,8 +8,19 @@ from functools import partial
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks import tables
-from sim.checks.facts import Fact, accepted, ask, equals, every, observe_state, refused, running, setting, until
+from sim.documented.checks import tables
+from sim.documented.checks.facts import (
+    Fact,
+    accepted,
+    ask,
+    equals,
+    every,
+    observe_state,
+    refused,
+    running,
+    setting,
+    until,
+)
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocol import CacheServer
 from sim.topology.names import cache_of

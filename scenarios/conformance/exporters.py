@@ -5,8 +5,8 @@ from __future__ import annotations
 import functools
 
 from sim.checks import operations as ops
-from sim.checks import tables
-from sim.checks.facts import Fact, ask, at_least, equals
+from sim.documented.checks import tables
+from sim.documented.checks.facts import Fact, ask, at_least, equals
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.exposition import samples
 

@@ -7,9 +7,9 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.facts import Fact, Inconclusive, ask, equals, until
+from sim.documented.checks.facts import Fact, Inconclusive, ask, equals, until
+from sim.documented.topology.plan.access import unclaimed_queue
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.topology.plan.access import unclaimed_queue
 
 from ..broker_cleanup import PROBE_HEADER
 from .broker import broker_scenario

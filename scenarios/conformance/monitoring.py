@@ -7,9 +7,9 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks import tables
-from sim.checks.facts import Fact, Inconclusive, ask, equals, every, exactly, observe_state, running, until
-from sim.record import KUBERNETES
+from sim.documented.checks import tables
+from sim.documented.checks.facts import Fact, Inconclusive, ask, equals, every, exactly, observe_state, running, until
+from sim.documented.record import KUBERNETES
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.protocols.monitoring_protocol import MetricsServer, ScrapeTarget
 from sim.topology.plan.model import ServerKind, ServerSpec

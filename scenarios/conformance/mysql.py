@@ -6,19 +6,10 @@ from collections.abc import Callable
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks import tables
-from sim.checks.facts import (
-    Fact,
-    accepted,
-    ask,
-    equals,
-    every,
-    observe_state,
-    running,
-    setting,
-)
+from sim.documented.checks import tables
+from sim.documented.checks.facts import Fact, accepted, ask, equals, every, observe_state, running, setting
+from sim.documented.servers.mysql.plan import NO_BINARY_LOG, arguments_in
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.servers.mysql.plan import NO_BINARY_LOG, arguments_in
 from sim.servers.protocol import SqlServer
 from sim.topology.plan.model import ServerSpec
 from sim.verdict import Verdict

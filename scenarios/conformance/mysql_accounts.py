@@ -6,15 +6,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks import tables
-from sim.checks.facts import (
-    Fact,
-    ask,
-    equals,
-    every,
-    exactly,
-    refused,
-)
+from sim.documented.checks import tables
+from sim.documented.checks.facts import Fact, ask, equals, every, exactly, refused
 from sim.scenario import Evidence, ScenarioContext
 from sim.servers.protocol import SqlServer
 from sim.topology.plan.model import ServerSpec

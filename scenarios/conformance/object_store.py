@@ -8,8 +8,8 @@ from contextlib import AbstractContextManager, contextmanager
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks import tables
-from sim.checks.facts import Fact, Inconclusive, ask, equals, every, exactly, observe_state, running
+from sim.documented.checks import tables
+from sim.documented.checks.facts import Fact, Inconclusive, ask, equals, every, exactly, observe_state, running
 from sim.errors import Refused
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.protocol import ObjectAnswer, ObjectStore

@@ -6,8 +6,8 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks import tables
-from sim.checks.facts import Fact, Inconclusive, ask, equals, every, exactly, observe_state, running
+from sim.documented.checks import tables
+from sim.documented.checks.facts import Fact, Inconclusive, ask, equals, every, exactly, observe_state, running
 from sim.scenario import Capability, Evidence, Scenario, ScenarioContext
 from sim.topology.model import ResourceList, Topology
 from sim.topology.names import cache_names, deployment_names

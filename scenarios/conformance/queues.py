@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim.checks.facts import until
+from sim.documented.checks.facts import until
 from sim.errors import Unreachable
 from sim.history import Outcome
 from sim.scenario import ScenarioContext

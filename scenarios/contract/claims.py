@@ -6,10 +6,10 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
-from sim.actions.faults.terminate import Terminate
 from sim.checks import operations as ops
-from sim.checks.facts import ask, observe_state, until
+from sim.documented.checks.facts import ask, observe_state, until
 from sim.errors import Refused, RigError, Unreachable
+from sim.faults.terminate import Terminate
 from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.servers.protocols.http_protocol import HttpReply
 from sim.services.contract.message import METHOD, PATH, REQUEST

@@ -7,12 +7,12 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from sim.checks import operations as ops
+from sim.documented.servers.traefik.answers import NOBODY, answered_by
 from sim.errors import Unreachable
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.protocols.http_protocol import HttpReply
 from sim.servers.protocols.ingress_protocol import Handshake, IngressServer, Visitor
-from sim.servers.traefik.answers import NOBODY, answered_by
 from sim.support.waiting import poll
 
 from ..platform.shoppers import new_trace

@@ -13,18 +13,18 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Any
 
-from sim.actions.faults.terminate import Terminate
-from sim.backends.probing.calls import Called, Series, Target
-from sim.backends.probing.network import PodNetwork
-from sim.backends.undo import ActiveFault, UndoStep
 from sim.checks import operations as ops
+from sim.documented.servers.fail2ban.protocol import BanServer
+from sim.documented.servers.traefik.answers import GATEWAY, NOBODY, RATE_LIMIT, answered_by
+from sim.faults.terminate import Terminate
 from sim.history import Outcome
+from sim.policies.objects import Pod
 from sim.scenario import ScenarioContext
-from sim.servers.fail2ban.protocol import BanServer
 from sim.servers.protocols.http_protocol import HttpReply
-from sim.servers.traefik.answers import GATEWAY, NOBODY, RATE_LIMIT, answered_by
+from sim.stacks.probing.calls import Called, Series, Target
+from sim.stacks.probing.network import PodNetwork
+from sim.stacks.undo import ActiveFault, UndoStep
 from sim.topology.cluster import Ban
-from sim.topology.policy.objects import Pod
 
 from ..failover.serving import serves
 from .asking import health

@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import closing
 
-from sim.actions.faults.pause import Pause
 from sim.checks import operations as ops
+from sim.documented.servers.acme_server.plan import VALID_S
+from sim.documented.servers.traefik.answers import GATEWAY, answered_by
+from sim.faults.pause import Pause
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.acme_server.plan import VALID_S
 from sim.servers.protocols.ingress_protocol import Handshake, IngressServer
-from sim.servers.traefik.answers import GATEWAY, answered_by
 from sim.support.waiting import poll
 from sim.topology.plan.model import ServerSpec
 

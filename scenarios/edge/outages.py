@@ -8,14 +8,14 @@ from contextlib import ExitStack, closing
 from functools import partial
 from typing import Any
 
-from sim.actions.faults.kill import Kill
-from sim.actions.faults.pause import Pause
-from sim.actions.faults.together import Together
-from sim.actions.repeating import repeat
 from sim.checks import operations as ops
+from sim.documented.repeating import repeat
+from sim.documented.servers.traefik.answers import BREAKER, GATEWAY, NOBODY, RATE_LIMIT, UNHEALTHY, answered_by
+from sim.faults.kill import Kill
+from sim.faults.pause import Pause
+from sim.faults.together import Together
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.traefik.answers import BREAKER, GATEWAY, NOBODY, RATE_LIMIT, UNHEALTHY, answered_by
 from sim.support.waiting import poll
 from sim.topology.plan.model import ServerSpec
 

@@ -7,12 +7,12 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
-from sim.actions.faults.pause import Pause
 from sim.checks import operations as ops
+from sim.documented.servers.certificate_monitor.exporter import LOOKUP_SUCCESS, WINDOW_END
+from sim.documented.servers.certificate_monitor.plan import MONITOR
+from sim.faults.pause import Pause
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.certificate_monitor.exporter import LOOKUP_SUCCESS, WINDOW_END
-from sim.servers.certificate_monitor.plan import MONITOR
 from sim.servers.exposition import samples
 from sim.servers.protocols.ingress_protocol import IngressServer
 from sim.support.waiting import poll

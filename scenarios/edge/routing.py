@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from contextlib import ExitStack, closing
 
-from sim.backends.probing.model import Edge, Question
-from sim.backends.probing.network import PodNetwork
 from sim.checks import operations as ops
 from sim.history import Outcome
+from sim.policies.objects import Pod, Protocol
 from sim.scenario import ScenarioContext
+from sim.stacks.probing.model import Edge, Question
+from sim.stacks.probing.network import PodNetwork
 from sim.support.waiting import poll
-from sim.topology.policy.objects import Pod, Protocol
 
 from ..platform.shoppers import address
 from .asking import health, json_lines, logged_path, record_gateway_log, shake_hands, traced, visit

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from sim.checks.alerted import judge_alerted
+from sim.documented.checks.alerted import judge_alerted
+from sim.documented.servers.certificate_monitor.exporter import WINDOW_END
 from sim.scenario import Capability, Evidence, Scenario, ScenarioContext
-from sim.servers.certificate_monitor.exporter import WINDOW_END
 from sim.topology.model import Ingress
 from sim.topology.plan.model import ServerKind
 from sim.topology.requirements import Requirement, alert

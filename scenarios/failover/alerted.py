@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from sim.actions.faults.fault import Handle
-from sim.actions.faults.kill import Kill
-from sim.checks.alerted import judge_alerted
+from sim.documented.checks.alerted import judge_alerted
+from sim.faults.fault import Handle
+from sim.faults.kill import Kill
 from sim.scenario import Scenario, ScenarioContext
 
 from ..alerting import Cause, see_alerts

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from sim.actions.faults.kill import Kill
-from sim.actions.load.writing import Entries, put
 from sim.checks import operations as ops
 from sim.checks.durability import CONTROL_MARK, EVERYSEC_LOSS_S, DurabilityPromise, judge_durability
+from sim.faults.kill import Kill
+from sim.load.writing import Entries, put
 from sim.scenario import Scenario, ScenarioContext
 
 from .durability import (

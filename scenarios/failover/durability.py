@@ -6,14 +6,14 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 
-from sim.actions.faults.kill import Kill
-from sim.actions.load.pacing import Progress
-from sim.actions.load.writing import Entries, writing
-from sim.actions.repeating import repeat
 from sim.checks import operations as ops
 from sim.checks.recovery import RECOVERY_DEADLINE_S
+from sim.documented.repeating import repeat
 from sim.errors import RigError, SimError, Unreachable
+from sim.faults.kill import Kill
 from sim.history import Outcome
+from sim.load.pacing import Progress
+from sim.load.writing import Entries, writing
 from sim.scenario import ScenarioContext
 from sim.servers.ledger_store import LedgerStore
 from sim.topology.model import Database

@@ -1,6 +1,6 @@
 """About how long each drill takes on two cores, without the start of its stack.
 
-``sim drill`` shows these until it has measured a drill itself. ``sim run`` prefers ``sim.run.durations``.
+``sim drill`` shows these until it has measured a drill itself. ``sim run`` prefers ``sim.documented.run.durations``.
 """
 
 from __future__ import annotations

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from functools import partial
 
-from sim.actions.faults.kill import Kill
-from sim.actions.faults.together import Together
 from sim.checks import operations as ops
 from sim.errors import SimError
+from sim.faults.kill import Kill
+from sim.faults.together import Together
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from sim.actions.faults.kill import Kill
-from sim.actions.load.writing import Entries, writing
 from sim.checks import operations as ops
 from sim.checks.durability import CONTROL_MARK, DurabilityPromise, judge_durability
 from sim.errors import RigError
+from sim.faults.kill import Kill
 from sim.history import Outcome, only
+from sim.load.writing import Entries, writing
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.mysql.discovered.tuning import FLUSH
 

@@ -11,11 +11,11 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
-from sim.actions.faults.kill import Kill
-from sim.actions.load.pacing import Progress
-from sim.actions.load.probing import Question, probing
 from sim.checks.recovery import RECOVERY_DEADLINE_S
+from sim.documented.load.probing import Question, probing
+from sim.faults.kill import Kill
 from sim.history import Outcome
+from sim.load.pacing import Progress
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.http_protocol import HttpReply
 from sim.topology.model import Service, Topology

@@ -5,10 +5,10 @@ from __future__ import annotations
 from contextlib import ExitStack
 from dataclasses import replace
 
-from sim.actions.faults.power_loss import on_volatile_disks
-from sim.actions.load.writing import Entries, writing
 from sim.checks import operations as ops
 from sim.checks.durability import DurabilityPromise, judge_durability
+from sim.faults.power_loss import on_volatile_disks
+from sim.load.writing import Entries, writing
 from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.servers.mysql.discovered.tuning import FLUSH
 

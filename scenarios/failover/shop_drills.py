@@ -7,12 +7,12 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 
-from sim.actions.faults.kill import Kill
-from sim.actions.load.pacing import Progress
-from sim.actions.load.probing import Question, probing
-from sim.checks.blast_radius import BlastLimits, dependent_services, judge_blast_radius, probed_services
 from sim.checks.recovery import RECOVERY_DEADLINE_S
+from sim.documented.checks.blast_radius import BlastLimits, dependent_services, judge_blast_radius, probed_services
+from sim.documented.load.probing import Question, probing
 from sim.errors import RigError, SimError
+from sim.faults.kill import Kill
+from sim.load.pacing import Progress
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.http_protocol import HttpReply
 from sim.support.waiting import poll

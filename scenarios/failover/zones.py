@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from sim.actions.faults.drain import Drain
-from sim.actions.faults.table import budgets
-from sim.actions.faults.zone_loss import ZoneLoss
 from sim.checks import operations as ops
+from sim.faults.drain import Drain
+from sim.faults.table import budgets
+from sim.faults.zone_loss import ZoneLoss
 from sim.history import Outcome
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.topology.plan.zones import zones

@@ -8,12 +8,12 @@ from functools import partial
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.facts import Fact, ask
+from sim.documented.checks.facts import Fact, ask
+from sim.documented.topology.plan.access import BrokerUser, broker_users
 from sim.history import Outcome
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.answers import Answer
 from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
-from sim.topology.plan.access import BrokerUser, broker_users
 from sim.verdict import Verdict
 
 from ..broker_cleanup import deleting_queues

@@ -7,11 +7,11 @@ from contextlib import contextmanager
 from functools import partial
 
 from sim.checks import operations as ops
-from sim.checks.facts import Fact, ask
+from sim.documented.checks.facts import Fact, ask
+from sim.documented.topology.plan.access import CacheUser, cache_users
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.answers import Answer
 from sim.servers.redis.permission_probes import ON_ALL, ON_KEYS
-from sim.topology.plan.access import CacheUser, cache_users
 from sim.verdict import Verdict
 
 from .attempts import control, new_name, new_password, record_attempts, with_expected_table

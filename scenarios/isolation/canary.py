@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from sim.backends.probing.model import Edge, Listener, Question, Reach
-from sim.backends.probing.network import PodNetwork
 from sim.checks import operations as ops
 from sim.history import Outcome
+from sim.policies.objects import LabelSelector, NetworkPolicy
 from sim.scenario import ScenarioContext
-from sim.topology.policy.objects import LabelSelector, NetworkPolicy
+from sim.stacks.probing.model import Edge, Listener, Question, Reach
+from sim.stacks.probing.network import PodNetwork
 
 from .checks.edge_observations import CLOSED, OPEN
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.checks.journey import Step
+from sim.documented.checks.journey import Step
 
 from ..platform.buying_steps import (
     ADMIN,

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sim.backends.probing.model import Answer, Edge, Question, Reach
-from sim.backends.probing.network import PodNetwork
 from sim.checks import operations as ops
 from sim.history import Outcome
+from sim.policies.verdict import ConnectionResult
 from sim.scenario import ScenarioContext
-from sim.topology.policy.verdict import ConnectionResult
+from sim.stacks.probing.model import Answer, Edge, Question, Reach
+from sim.stacks.probing.network import PodNetwork
 
 from .checks.edge_observations import SILENT, found_detail, outcome_of, rules_detail
 from .checks.edges import expected_edges

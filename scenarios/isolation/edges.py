@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Self
 
-from sim.backends.probing.model import Edge, Listener, Question
-from sim.backends.probing.network import PodNetwork
 from sim.checks import operations as ops
 from sim.history import Outcome
+from sim.policies.objects import Direction, Pod, Protocol
 from sim.scenario import Scenario, ScenarioContext
+from sim.stacks.probing.model import Edge, Listener, Question
+from sim.stacks.probing.network import PodNetwork
 from sim.topology.plan.model import Plan, ServerKind
-from sim.topology.policy.objects import Direction, Pod, Protocol
 
 from .canary import close_and_open
 from .checks.edge_observations import pods_detail

@@ -7,9 +7,9 @@ from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
 
+from sim.documented.topology.plan.access import COORDINATOR, BrokerUser, broker_users
 from sim.scenario import ScenarioContext
 from sim.servers.rabbitmq.permission_probes import Patterns
-from sim.topology.plan.access import COORDINATOR, BrokerUser, broker_users
 
 from . import broker
 from .attempts import new_name, new_password

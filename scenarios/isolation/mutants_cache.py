@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
+from sim.documented.topology.plan.access import CacheUser, cache_users
 from sim.errors import Refused, Unreachable
 from sim.scenario import ScenarioContext
 from sim.servers.redis.permission_probes import ON_ALL
-from sim.topology.plan.access import CacheUser, cache_users
 
 from . import cache
 from .attempts import new_name, new_password

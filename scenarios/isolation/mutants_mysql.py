@@ -6,9 +6,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
+from sim.documented.servers.mysql.plan import EXPORTER_USER
 from sim.scenario import ScenarioContext
 from sim.servers.mysql.permission_probes import ALL, GRANT_OPTION
-from sim.servers.mysql.plan import EXPORTER_USER
 from sim.topology.plan.model import ServerSpec
 
 from . import databases, mysql

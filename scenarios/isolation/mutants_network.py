@@ -14,14 +14,14 @@ from functools import partial
 from itertools import islice
 from typing import NamedTuple
 
-from sim.backends.probing.model import Edge, Question
-from sim.backends.probing.network import PodNetwork
 from sim.checks import operations as ops
 from sim.history import Outcome
+from sim.policies.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol, one_way
+from sim.policies.policy_mutations import PolicyMutation, mutations_of
+from sim.policies.verdict import oracle_of
 from sim.scenario import Scenario, ScenarioContext
-from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol, one_way
-from sim.topology.policy.policy_mutations import PolicyMutation, mutations_of
-from sim.topology.policy.verdict import oracle_of
+from sim.stacks.probing.model import Edge, Question
+from sim.stacks.probing.network import PodNetwork
 
 from .checks.edge_observations import pods_detail
 from .checks.edge_selections import every_edge, node_edges

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
+from sim.documented.topology.plan.access import bucket_users
 from sim.scenario import ScenarioContext
 from sim.servers.object_store.policies import allowing
 from sim.topology.model import Bucket
-from sim.topology.plan.access import bucket_users
 
 from . import object_store
 from .mutant import Mutant, Probes

@@ -8,12 +8,12 @@ from functools import partial
 from typing import Any, Protocol
 
 from sim.checks import operations as ops
-from sim.checks.facts import Fact, ask
+from sim.documented.checks.facts import Fact, ask
+from sim.documented.servers.mysql.plan import EXPORTER_SECRET, EXPORTER_USER
 from sim.errors import Refused, Unreachable
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.answers import Answer
 from sim.servers.mysql.permission_probes import PERMISSION_PROBES
-from sim.servers.mysql.plan import EXPORTER_SECRET, EXPORTER_USER
 from sim.topology.plan.model import ServerSpec
 from sim.verdict import Verdict
 

@@ -8,7 +8,8 @@ from dataclasses import dataclass
 from functools import partial
 
 from sim.checks import operations as ops
-from sim.checks.facts import Fact, ask
+from sim.documented.checks.facts import Fact, ask
+from sim.documented.topology.plan.access import BucketUser, bucket_users
 from sim.errors import Refused
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.object_store.permission_probes import (
@@ -23,7 +24,6 @@ from sim.servers.object_store.permission_probes import (
 from sim.servers.object_store.policies import allowing
 from sim.servers.protocols.access_protocol import StoreAccess
 from sim.topology.model import Bucket
-from sim.topology.plan.access import BucketUser, bucket_users
 from sim.verdict import Verdict
 
 from ..conformance.object_store import deleting_object

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from sim.topology.policy.nftables import Established
+from sim.policies.nftables import Established
 
 from .checks.policy_test_case import Case, Step
 

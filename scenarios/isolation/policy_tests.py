@@ -5,14 +5,14 @@ from __future__ import annotations
 from functools import partial
 from pathlib import Path
 
-from sim.backends.probing.model import Edge, Question, Reach
-from sim.backends.probing.network import PodNetwork
 from sim.checks import operations as ops
 from sim.errors import BadInput
 from sim.history import Outcome
 from sim.manifests.read.policies import load_manifests
+from sim.policies.objects import Cluster, Protocol
 from sim.scenario import Scenario, ScenarioContext
-from sim.topology.policy.objects import Cluster, Protocol
+from sim.stacks.probing.model import Edge, Question, Reach
+from sim.stacks.probing.network import PodNetwork
 
 from .canary import close_and_open
 from .checks.edge_observations import pods_detail

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
 
-from sim.checks.facts import until
-from sim.checks.journey import judge_journey
+from sim.documented.checks.facts import until
+from sim.documented.checks.journey import judge_journey
 from sim.errors import Refused, Unreachable
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.answers import Answer

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from sim.actions.faults.kill import Kill
-from sim.backends.probing.model import NODE, Edge, Reach
-from sim.backends.probing.network import PodNetwork
 from sim.checks import operations as ops
+from sim.faults.kill import Kill
 from sim.history import Outcome
+from sim.policies.objects import Protocol
 from sim.scenario import Capability, Scenario, ScenarioContext
+from sim.stacks.probing.model import NODE, Edge, Reach
+from sim.stacks.probing.network import PodNetwork
 from sim.topology.names import cache_of, service_fqdn
-from sim.topology.policy.objects import Protocol
 
 from .checks.edge_observations import pods_detail
 from .checks.edge_selections import node_edges, places, service_edges

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
 from sim.checks import operations as ops
+from sim.cluster.resources import Object, Resource, name_of, namespace_of
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.support.waiting import poll, wait_until

@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from sim.backends.kubernetes.resources import Object, name_of, namespace_of
+from sim.cluster.resources import Object, name_of, namespace_of
+from sim.documented.servers.acme_server import plan as pebble
+from sim.documented.servers.traefik.acme import ACME_SERVER, DIRECTORY_PORT
 from sim.scenario import ScenarioContext
-from sim.servers.acme_server import plan as pebble
-from sim.servers.traefik.acme import ACME_SERVER, DIRECTORY_PORT
 from sim.servers.traefik.certificate import issued
 
 from .pods import PYTHON_IMAGE, kubectl, python_in, ready_pods, start

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
 
-from sim.backends.kubernetes.resources import Object, namespace_of
 from sim.checks import operations as ops
+from sim.cluster.resources import Object, namespace_of
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.scenario import ScenarioContext

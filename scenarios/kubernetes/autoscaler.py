@@ -4,18 +4,14 @@ from __future__ import annotations
 
 import math
 
-from sim.backends.kubernetes.control_plane.settings import (
-    AUTOSCALER_DOWNSCALE_WINDOW_S,
-    AUTOSCALER_SYNC_S,
-    METRICS_WINDOW_S,
-)
-from sim.backends.kubernetes.resources import DEPLOYMENTS, Object, Resource, name_of, namespace_of
 from sim.checks import operations as ops
+from sim.cluster.control_plane.settings import AUTOSCALER_DOWNSCALE_WINDOW_S, AUTOSCALER_SYNC_S, METRICS_WINDOW_S
+from sim.cluster.resources import DEPLOYMENTS, Object, Resource, name_of, namespace_of
+from sim.documented.autoscaling.model import CPU, MEMORY
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
+from sim.support.quantities import parse_quantity
 from sim.support.waiting import poll, wait_until
-from sim.topology.autoscaling.model import CPU, MEMORY
-from sim.topology.quantities import parse_quantity
 
 from .checks.autoscaler import IDLE, LOADED, NO_AUTOSCALER
 from .pods import container_of, largest_environment, ready_pods, selector_of, small, start, twin

@@ -7,9 +7,9 @@ import json
 import re
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.inspection.health import DEGRADED, HEALTHY, health_of
-from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
 from sim.checks import operations as ops
+from sim.cluster.inspection.health import DEGRADED, HEALTHY, health_of
+from sim.cluster.resources import PODS, Object, name_of, namespace_of
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext

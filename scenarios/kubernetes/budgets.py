@@ -6,8 +6,8 @@ import json
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 
-from sim.backends.kubernetes.resources import NODES, PODS, Object, name_of, namespace_of
 from sim.checks import operations as ops
+from sim.cluster.resources import NODES, PODS, Object, name_of, namespace_of
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 

@@ -7,9 +7,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from http import HTTPStatus
 
-from sim.backends.kubernetes.operators.kinds import CERTIFICATES
-from sim.backends.kubernetes.resources import PODS, SECRETS, Object, Resource, name_of, namespace_of
 from sim.checks import operations as ops
+from sim.cluster.operators.kinds import CERTIFICATES
+from sim.cluster.resources import PODS, SECRETS, Object, Resource, name_of, namespace_of
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext

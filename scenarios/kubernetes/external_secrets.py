@@ -6,9 +6,9 @@ import copy
 from collections.abc import Sequence
 from typing import Any
 
-from sim.backends.kubernetes.operators.kinds import EXTERNAL_SECRETS
-from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.checks import operations as ops
+from sim.cluster.operators.kinds import EXTERNAL_SECRETS
+from sim.cluster.resources import Object, name_of, namespace_of
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.support.waiting import poll

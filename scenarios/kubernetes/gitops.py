@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.resources import Object
 from sim.scenario import Scenario, ScenarioContext
 from sim.topology.cluster import Sync
 from sim.topology.model import Topology

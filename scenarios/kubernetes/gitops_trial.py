@@ -14,10 +14,10 @@ from pathlib import Path
 
 import yaml
 
-from sim.backends.kubernetes.gitops import asking
-from sim.backends.kubernetes.gitops.application import APPLICATIONS, NAMESPACE
-from sim.backends.kubernetes.resources import CONFIG_MAPS, DEPLOYMENTS, NAMESPACES, Object
 from sim.checks import operations as ops
+from sim.cluster.gitops import asking
+from sim.cluster.gitops.application import APPLICATIONS, NAMESPACE
+from sim.cluster.resources import CONFIG_MAPS, DEPLOYMENTS, NAMESPACES, Object
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext

@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 from dataclasses import replace
 
-from sim.backends.kubernetes.resources import DEPLOYMENTS, PODS, STATEFUL_SETS, Object, name_of, namespace_of
+from sim.cluster.resources import DEPLOYMENTS, PODS, STATEFUL_SETS, Object, name_of, namespace_of
 from sim.history import History
 from sim.scenario import ScenarioContext
 from sim.support.waiting import poll

@@ -6,9 +6,9 @@ import copy
 from collections.abc import Callable
 from functools import cache, partial
 
-from sim.backends.kubernetes.manifests import Manifests, identity, read_manifests
-from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.checks import operations as ops
+from sim.cluster.manifests import Manifests, identity, read_manifests
+from sim.cluster.resources import Object, name_of, namespace_of
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.scenario import ScenarioContext

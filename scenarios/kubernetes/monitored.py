@@ -11,12 +11,12 @@ import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.applying import in_order
-from sim.backends.kubernetes.inspection.health import HEALTHY, health_of
-from sim.backends.kubernetes.operators.kinds import PROMETHEUSES
-from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
+from sim.cluster.applying import in_order
+from sim.cluster.inspection.health import HEALTHY, health_of
+from sim.cluster.operators.kinds import PROMETHEUSES
+from sim.cluster.resources import PODS, Object, name_of, namespace_of
+from sim.documented.topology.plan.monitored import monitor_name
 from sim.support.waiting import wait_until
-from sim.topology.plan.monitored import monitor_name
 from sim.topology.plan.pod_labels import COMPONENT, GATEWAY, MICROSERVICE, NAME
 
 from .pods import container_of, small

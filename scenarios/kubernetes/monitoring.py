@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
-from sim.backends.kubernetes.resources import Object, name_of
 from sim.checks import operations as ops
+from sim.cluster.resources import Object, name_of
 from sim.errors import Refused, Unreachable
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection
 
-from sim.backends.kubernetes.resources import NODES, Object, name_of
 from sim.checks import operations as ops
+from sim.cluster.resources import NODES, Object, name_of
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.support.waiting import poll, wait_until

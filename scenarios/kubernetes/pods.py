@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 from collections.abc import Sequence
 
-from sim.backends.kubernetes.resources import DEPLOYMENTS, PODS, Object, name_of, namespace_of
+from sim.cluster.resources import DEPLOYMENTS, PODS, Object, name_of, namespace_of
 from sim.errors import Refused, RigError
 from sim.scenario import ScenarioContext
 from sim.support.waiting import wait_until

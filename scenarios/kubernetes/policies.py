@@ -6,16 +6,16 @@ import json
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.checks import operations as ops
+from sim.cluster.resources import Object, name_of, namespace_of
 from sim.history import Outcome
 from sim.manifests.read.policies import load_manifests
+from sim.policies.matching import resolve
+from sim.policies.objects import Protocol
+from sim.policies.verdict import Oracle
 from sim.scenario import ScenarioContext
 from sim.support.waiting import poll
 from sim.topology.plan.pod_labels import APP, CACHE, COMPONENT, DATABASE, GATEWAY, MICROSERVICE, OBJECT_STORE
-from sim.topology.policy.matching import resolve
-from sim.topology.policy.objects import Protocol
-from sim.topology.policy.verdict import Oracle
 
 from .checks.policies import AT_START, NO_POLICIES, OPEN, PUT_BACK
 from .pods import container_of, largest_environment, python_in, ready_pods, small, start

@@ -8,7 +8,7 @@ from __future__ import annotations
 import copy
 from collections.abc import Sequence
 
-from sim.backends.kubernetes.resources import QUOTAS, Object, name_of, namespace_of
+from sim.cluster.resources import QUOTAS, Object, name_of, namespace_of
 from sim.manifests.read.values import amount
 from sim.scenario import ScenarioContext
 from sim.support.waiting import wait_until

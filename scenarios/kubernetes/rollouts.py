@@ -6,8 +6,8 @@ import copy
 from collections.abc import Mapping
 from http import HTTPStatus
 
-from sim.backends.kubernetes.resources import Object, name_of, namespace_of
 from sim.checks import operations as ops
+from sim.cluster.resources import Object, name_of, namespace_of
 from sim.history import only
 from sim.scenario import ScenarioContext
 from sim.support.waiting import poll

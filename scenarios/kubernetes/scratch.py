@@ -9,8 +9,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim.backends.kubernetes.applying import Applier
-from sim.backends.kubernetes.resources import (
+from sim.cluster.applying import Applier
+from sim.cluster.resources import (
     DEPLOYMENTS,
     NAMESPACES,
     PODS,

@@ -7,13 +7,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from sim.backends.kubernetes.ports.local_ports import local_port
-from sim.backends.kubernetes.resources import DEPLOYMENTS, SERVICES, Object, name_of, namespace_of
 from sim.checks import operations as ops
+from sim.cluster.ports.local_ports import local_port
+from sim.cluster.resources import DEPLOYMENTS, SERVICES, Object, name_of, namespace_of
+from sim.documented.servers.gateway.client import UrlGateway
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.gateway.client import UrlGateway
 from sim.servers.protocols.http_protocol import HttpGateway
 from sim.support.waiting import wait_until
 from sim.topology.plan.model import LOOPBACK

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
 from sim.checks import operations as ops
+from sim.cluster.resources import PODS, Object, name_of, namespace_of
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 

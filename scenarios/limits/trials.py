@@ -7,9 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
-from sim.actions.faults.limited import Limited
 from sim.checks import operations as ops
 from sim.errors import SimError
+from sim.faults.limited import Limited
 from sim.history import Outcome
 from sim.scenario import Limits, ScenarioContext, ServerState, Usage
 from sim.topology.model import EnvironmentName

@@ -8,18 +8,18 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Any
 
-from sim.actions.faults.fault import Handle
-from sim.actions.faults.kill import Kill
-from sim.actions.faults.together import Together
 from sim.checks import operations as ops
-from sim.checks.blast_radius import KINDS
+from sim.documented.boards.asking import is_bad, questions, series_name
+from sim.documented.boards.grafana import board_documents
+from sim.documented.checks.blast_radius import KINDS
 from sim.errors import RigError, SimError
+from sim.faults.fault import Handle
+from sim.faults.kill import Kill
+from sim.faults.together import Together
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.monitoring_protocol import MetricsServer
 from sim.support.waiting import poll
-from sim.topology.boards.asking import is_bad, questions, series_name
-from sim.topology.boards.grafana import board_documents
 from sim.topology.plan.model import ServerKind
 
 from ..alerts.causes import BACKLOG

@@ -9,14 +9,14 @@ from functools import partial
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.facts import ask
+from sim.documented.boards.asking import choice, questions, values_of
+from sim.documented.boards.grafana import board_documents
+from sim.documented.checks.facts import ask
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.monitoring_protocol import MetricsServer
 from sim.support.waiting import poll
-from sim.topology.boards.asking import choice, questions, values_of
-from sim.topology.boards.grafana import board_documents
 
 from .checks.boards import CONTROL, judge_boards
 

@@ -6,9 +6,9 @@ import re
 from functools import partial
 from typing import Final
 
-from sim.actions.faults.kill import Kill
-from sim.actions.faults.rolling import Rolling
 from sim.checks import operations as ops
+from sim.faults.kill import Kill
+from sim.faults.rolling import Rolling
 from sim.scenario import ScenarioContext
 
 from ..failover.serving import ready, serves

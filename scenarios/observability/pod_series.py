@@ -6,9 +6,9 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
+from sim.documented.servers.planning.workloads import owned_pods
 from sim.scenario import ServerState
 from sim.servers.exposition import samples
-from sim.servers.planning.workloads import owned_pods
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
 from sim.services.state_metrics import LIMITS, READY, READY_REPLICAS, REPLICAS
 from sim.topology.plan.model import ServerSpec

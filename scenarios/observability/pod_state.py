@@ -6,19 +6,19 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final
 
-from sim.actions.faults.kill import Kill
-from sim.actions.faults.memory_squeeze import MemorySqueeze
-from sim.actions.faults.pause import Pause
 from sim.checks import operations as ops
-from sim.checks.alerted import AFTER, BEFORE, DURING, FIRING
-from sim.checks.facts import ask
+from sim.documented.checks.alerted import AFTER, BEFORE, DURING, FIRING
+from sim.documented.checks.facts import ask
+from sim.documented.topology.plan.replicas import pods_of, with_replicas
 from sim.errors import RigError, SimError
+from sim.faults.kill import Kill
+from sim.faults.memory_squeeze import MemorySqueeze
+from sim.faults.pause import Pause
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.monitoring_protocol import MetricsServer
 from sim.support.waiting import poll
 from sim.topology.plan.model import ServerKind, ServerSpec
-from sim.topology.plan.replicas import pods_of, with_replicas
 
 from ..alerting import is_unevaluated
 from ..alerts.causes import CRASH_LOOP, crash_at_start

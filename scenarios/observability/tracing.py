@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
-from sim.actions.faults.kill import Kill
-from sim.actions.faults.pause import Pause
 from sim.checks import operations as ops
-from sim.checks.blast_radius import KINDS
+from sim.documented.checks.blast_radius import KINDS
 from sim.errors import SimError
+from sim.faults.kill import Kill
+from sim.faults.pause import Pause
 from sim.history import Outcome
 from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.servers.protocols.http_protocol import HttpReply

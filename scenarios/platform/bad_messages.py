@@ -14,7 +14,6 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any
 
-from sim.backends.effects import Stopped
 from sim.checks import operations as ops
 from sim.errors import SimError
 from sim.history import Outcome, only
@@ -22,6 +21,7 @@ from sim.scenario import Scenario, ScenarioContext
 from sim.services.contract.events import EVENT_BY_NAME, EVENTS
 from sim.services.contract.message import DEADLINE, IDENTITY, METHOD, PATH, QUERY, REQUEST
 from sim.services.contract.queues import QueueSpec, dead_letter_queue, requests_queue, service_queues
+from sim.stacks.effects import Stopped
 from sim.support.waiting import poll
 from sim.topology.model import Topology
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.checks.journey import Step
+from sim.documented.checks.journey import Step
 
 CUSTOMER, OTHER, ADMIN = "customer", "other", "admin"
 NOBODY = "00000000-0000-4000-8000-000000000000"

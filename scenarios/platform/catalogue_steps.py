@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 
-from sim.checks.journey import ANY, Step
+from sim.documented.checks.journey import ANY, Step
 
 from .buying_steps import ADMIN, CUSTOMER, SAGA_S, WITHDRAW, fill_basket, product_steps
 from .journey_runner import sign_in_steps

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
 
-from sim.actions.faults.kill import Kill
 from sim.checks import operations as ops
 from sim.errors import SimError
+from sim.faults.kill import Kill
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.checks.journey import ANY, AtMost, Step, SumsTo, judge_journey
+from sim.documented.checks.journey import ANY, AtMost, Step, SumsTo, judge_journey
 from sim.scenario import Scenario, ScenarioContext
 
 from .buying_steps import ADMIN, CUSTOMER, SAGA_S, WITHDRAW, fill_basket, product_steps, save_address

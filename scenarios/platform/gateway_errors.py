@@ -8,9 +8,9 @@ from __future__ import annotations
 import threading
 from typing import Any
 
-from sim.actions.faults.pause import Pause
 from sim.checks import operations as ops
-from sim.checks.journey import Step, judge_journey
+from sim.documented.checks.journey import Step, judge_journey
+from sim.faults.pause import Pause
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.http_protocol import HttpReply

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.journey import ANONYMOUS, Step, differences, filled, found
+from sim.documented.checks.journey import ANONYMOUS, Step, differences, filled, found
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.protocols.http_protocol import HttpReply

@@ -8,7 +8,7 @@ from contextlib import closing
 from functools import partial
 from typing import Any
 
-from sim.checks.journey import Step, judge_journey
+from sim.documented.checks.journey import Step, judge_journey
 from sim.scenario import Scenario, ScenarioContext
 from sim.services.contract.queues import dead_letter_queue
 from sim.topology.plan.model import ServerKind

@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from sim.checks.sales import judge_last_items
+from sim.documented.checks.sales import judge_last_items
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.checks.journey import ANY, Step
+from sim.documented.checks.journey import ANY, Step
 
 from .buying_steps import (
     ADMIN,

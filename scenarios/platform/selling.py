@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.sales import AFTER, BEFORE
+from sim.documented.checks.sales import AFTER, BEFORE
 from sim.errors import Refused, Unreachable
 from sim.history import Outcome
 from sim.scenario import ScenarioContext

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from sim.actions.faults.kill import Kill
 from sim.checks import operations as ops
+from sim.faults.kill import Kill
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.http_protocol import HttpReply

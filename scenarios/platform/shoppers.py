@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Any
 
-from sim.actions.repeating import repeat
+from sim.documented.repeating import repeat
 from sim.errors import Refused, Unreachable
 from sim.scenario import ScenarioContext
 from sim.servers.protocols.http_protocol import HttpGateway, HttpReply

@@ -6,7 +6,7 @@ import json
 from collections.abc import Mapping
 
 from sim.checks import operations as ops
-from sim.checks.journey import ANY, Contains, Step, judge_journey
+from sim.documented.checks.journey import ANY, Contains, Step, judge_journey
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.checks.journey import Step
+from sim.documented.checks.journey import Step
 
 from .buying_steps import ADMIN, CUSTOMER, NOBODY, OTHER, SAGA_S
 from .journey_runner import sign_in_steps

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from sim.actions.backup.catalogue import read_catalogue
-from sim.actions.backup.keys import BackupKey, new_key
-from sim.actions.backup.manifest import read_manifest
-from sim.actions.backup.restoring import restore, verify
 from sim.checks import operations as ops
-from sim.checks import tables
-from sim.checks.facts import Fact, ask, equals, every, refused, setting
+from sim.documented.backup.catalogue import read_catalogue
+from sim.documented.backup.keys import BackupKey, new_key
+from sim.documented.backup.manifest import read_manifest
+from sim.documented.backup.restoring import restore, verify
+from sim.documented.checks import tables
+from sim.documented.checks.facts import Fact, ask, equals, every, refused, setting
 from sim.errors import BadInput
 from sim.history import Outcome
 from sim.scenario import Evidence, Scenario, ScenarioContext

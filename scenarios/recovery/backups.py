@@ -6,13 +6,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from sim.actions.backup.backing_up import back_up
-from sim.actions.backup.catalogue import read_catalogue
-from sim.actions.backup.keys import BackupKey, new_key
-from sim.actions.backup.manifest import Manifest
-from sim.actions.backup.places import BucketPlace
-from sim.actions.backup.restoring import restore, verify
 from sim.checks import operations as ops
+from sim.documented.backup.backing_up import back_up
+from sim.documented.backup.catalogue import read_catalogue
+from sim.documented.backup.keys import BackupKey, new_key
+from sim.documented.backup.manifest import Manifest
+from sim.documented.backup.places import BucketPlace
+from sim.documented.backup.restoring import restore, verify
 from sim.errors import BadInput, Refused, RigError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from sim.actions.faults.fault import Fault
-from sim.actions.load.pacing import Progress
-from sim.actions.load.writing import Entries, writing
 from sim.checks import operations as ops
 from sim.checks.recovery import RECOVERY_DEADLINE_S
+from sim.faults.fault import Fault
 from sim.history import Outcome
+from sim.load.pacing import Progress
+from sim.load.writing import Entries, writing
 from sim.scenario import ScenarioContext
 
 from ..failover.broker.broker_drills import wait, wait_for_confirms, wait_under_load

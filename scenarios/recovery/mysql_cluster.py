@@ -7,18 +7,18 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial
 
-from sim.actions.faults.fault import Fault
-from sim.actions.faults.kill import Kill
-from sim.actions.faults.partition import Partition
-from sim.actions.faults.pause import Pause
-from sim.actions.faults.rolling import Rolling
-from sim.actions.faults.together import Together
-from sim.actions.load.writing import Entries, put, writing
 from sim.checks import operations as ops
+from sim.documented.servers.mysql_cluster.plan import NODE_KIND, ROUTER_KIND
+from sim.documented.servers.mysql_cluster.protocol import SqlCluster
+from sim.faults.fault import Fault
+from sim.faults.kill import Kill
+from sim.faults.partition import Partition
+from sim.faults.pause import Pause
+from sim.faults.rolling import Rolling
+from sim.faults.together import Together
 from sim.history import Outcome, only
+from sim.load.writing import Entries, put, writing
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.mysql_cluster.plan import NODE_KIND, ROUTER_KIND
-from sim.servers.mysql_cluster.protocol import SqlCluster
 
 from ..failover.broker.broker_drills import wait, wait_for_confirms
 from ..failover.durability import Load, StorageServer, take_inventory

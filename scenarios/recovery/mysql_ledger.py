@@ -6,14 +6,14 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from functools import partial
 
-from sim.actions.faults.partition import Partition
-from sim.actions.load.writing import Entries, put
 from sim.checks import operations as ops
 from sim.checks.durability import CONTROL_MARK
+from sim.documented.servers.mysql_cluster.plan import ROUTER_KIND
+from sim.documented.servers.mysql_cluster.protocol import SqlCluster
+from sim.faults.partition import Partition
 from sim.history import Outcome
+from sim.load.writing import Entries, put
 from sim.scenario import ScenarioContext
-from sim.servers.mysql_cluster.plan import ROUTER_KIND
-from sim.servers.mysql_cluster.protocol import SqlCluster
 from sim.support.waiting import poll
 
 from ..failover.broker.broker_drills import wait

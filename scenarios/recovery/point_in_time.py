@@ -7,13 +7,13 @@ from collections.abc import Callable, Mapping
 from contextlib import closing, suppress
 from functools import partial
 
-from sim.actions.faults.kill import Kill
-from sim.actions.load.pacing import Progress
-from sim.actions.load.writing import Entries, writing
 from sim.checks import operations as ops
-from sim.checks.facts import Judge
+from sim.documented.checks.facts import Judge
 from sim.errors import SimError
+from sim.faults.kill import Kill
 from sim.history import Outcome
+from sim.load.pacing import Progress
+from sim.load.writing import Entries, writing
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.ledger_store import LedgerStore
 from sim.servers.protocols.messaging_protocol import OperationResult

@@ -7,22 +7,22 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 
-from sim.actions.faults.fault import ActiveFaultHandle, EffectCheck, Fault, Step, fault_handle
-from sim.actions.faults.kill import Kill
-from sim.actions.faults.partition import Partition
-from sim.actions.faults.recovery import all_serving
-from sim.actions.faults.together import Together
-from sim.actions.load.writing import Entries, put, writing
-from sim.backends.undo import UndoStep, apply_all
 from sim.checks import operations as ops
 from sim.checks.durability import CONTROL_MARK
+from sim.documented.servers.redis_cluster.ledger_store import WriteMode
+from sim.documented.servers.redis_cluster.plan import KIND, NODE_TIMEOUT_S
+from sim.documented.servers.redis_cluster.protocol import CacheCluster
 from sim.errors import RigError
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, Fault, Step, fault_handle
+from sim.faults.kill import Kill
+from sim.faults.partition import Partition
+from sim.faults.recovery import all_serving
+from sim.faults.together import Together
 from sim.history import Outcome
+from sim.load.writing import Entries, put, writing
 from sim.scenario import Control, Scenario, ScenarioContext
-from sim.servers.redis_cluster.ledger_store import WriteMode
-from sim.servers.redis_cluster.membership import Shard, slot_of
-from sim.servers.redis_cluster.plan import KIND, NODE_TIMEOUT_S
-from sim.servers.redis_cluster.protocol import CacheCluster
+from sim.servers.redis.membership import Shard, slot_of
+from sim.stacks.undo import UndoStep, apply_all
 
 from ..failover.broker.broker_drills import wait
 from ..failover.durability import Load, StorageServer, clear, take_inventory

@@ -7,19 +7,19 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 
-from sim.actions.faults.fault import Fault
-from sim.actions.faults.kill import Kill
-from sim.actions.faults.partition import Partition
-from sim.actions.faults.together import Together
-from sim.actions.load.writing import Entries, put
 from sim.checks import operations as ops
+from sim.documented.servers.object_store_cluster.failover import FailoverClient
+from sim.documented.servers.object_store_cluster.plan import KIND, NO_PARITY, parity_of
+from sim.documented.servers.object_store_cluster.protocol import StoreNode
 from sim.errors import SimError
+from sim.faults.fault import Fault
+from sim.faults.kill import Kill
+from sim.faults.partition import Partition
+from sim.faults.together import Together
 from sim.history import Outcome
+from sim.load.writing import Entries, put
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.object_store.ledger_store import OBJECT_BYTES, ObjectLedgerStore
-from sim.servers.object_store_cluster.failover import FailoverClient
-from sim.servers.object_store_cluster.plan import KIND, NO_PARITY, parity_of
-from sim.servers.object_store_cluster.protocol import StoreNode
 from sim.support.waiting import poll
 from sim.verdict import Verdict
 

@@ -6,14 +6,14 @@ import json
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from sim.backends.undo import UndoStep
 from sim.checks import operations as ops
+from sim.documented.servers.vault.client import ENTRIES, LOGIN
+from sim.documented.servers.vault.entries import Entry, all_entries, entries
+from sim.documented.servers.vault.protocol import SecretsSession
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.vault.client import ENTRIES, LOGIN
-from sim.servers.vault.entries import Entry, all_entries, entries
-from sim.servers.vault.protocol import SecretsSession
+from sim.stacks.undo import UndoStep
 from sim.support.waiting import poll
 from sim.topology.names import deployment_names
 

@@ -7,17 +7,17 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from sim.backends.undo import UndoStep
 from sim.checks import operations as ops
+from sim.documented.servers.restoring import rotator_of
+from sim.documented.servers.vault.entries import entries
+from sim.documented.servers.vault.sync import external_secret
+from sim.documented.topology.plan.replicas import pods_of
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.credentials import Credential, Rotator
-from sim.servers.restoring import rotator_of
-from sim.servers.vault.entries import entries
-from sim.servers.vault.sync import external_secret
+from sim.stacks.undo import UndoStep
 from sim.support.waiting import poll
 from sim.topology.plan.model import ServerKind
-from sim.topology.plan.replicas import pods_of
 
 from .checks.rotation import expected_codes
 from .rollout import pod_names, wait_ready

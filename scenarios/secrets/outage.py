@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from sim.actions.faults.terminate import Terminate
-from sim.backends.undo import UndoStep
 from sim.checks import operations as ops
+from sim.documented.servers.vault.entries import entries
+from sim.documented.servers.vault.plan import unseal_script
+from sim.documented.servers.vault.sync import SecretSync
 from sim.errors import Refused, Unreachable
+from sim.faults.terminate import Terminate
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.vault.entries import entries
-from sim.servers.vault.plan import unseal_script
-from sim.servers.vault.sync import SecretSync
+from sim.stacks.undo import UndoStep
 from sim.support.waiting import poll
 
 from .checks.outage import AWAY, SEALED, UNANSWERED

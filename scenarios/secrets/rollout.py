@@ -6,10 +6,10 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
 from sim.checks import operations as ops
+from sim.documented.topology.plan.replicas import pods_of
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.support.waiting import wait_until
-from sim.topology.plan.replicas import pods_of
 
 READY_S = 60.0
 

@@ -6,14 +6,14 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
 
-from sim.backends.undo import ActiveFault, UndoStep, apply_all
+from sim.documented.servers.restoring import operator_session
+from sim.documented.servers.vault.entries import login_secret
+from sim.documented.servers.vault.protocol import SecretsSession, SecretsStore
+from sim.documented.servers.vault.sync import SecretSync, external_secret
+from sim.documented.topology.plan.replicas import pods_of
 from sim.scenario import ScenarioContext
-from sim.servers.restoring import operator_session
-from sim.servers.vault.entries import login_secret
-from sim.servers.vault.protocol import SecretsSession, SecretsStore
-from sim.servers.vault.sync import SecretSync, external_secret
+from sim.stacks.undo import ActiveFault, UndoStep, apply_all
 from sim.topology.plan.model import ServerSpec
-from sim.topology.plan.replicas import pods_of
 
 
 def vault(context: ScenarioContext) -> ServerSpec:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from sim.backends.undo import UndoStep
 from sim.checks import operations as ops
+from sim.documented.servers.vault.entries import all_entries, entries, store_keys
+from sim.documented.topology.plan.replicas import pods_of
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
-from sim.servers.vault.entries import all_entries, entries, store_keys
+from sim.stacks.undo import UndoStep
 from sim.topology.names import deployment_names
 from sim.topology.plan.model import PLACEHOLDER
-from sim.topology.plan.replicas import pods_of
 
 from .sessions import as_operator, secret_sync, undone, vault
 

@@ -7,15 +7,15 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim.actions.load.arrivals import customers_needed
-from sim.actions.load.open_loop import Segment
-from sim.actions.load.timed_actions import TimedAction
 from sim.checks import operations as ops
+from sim.documented.autoscaling.controller import Controller
+from sim.documented.autoscaling.model import Phase, Timing
+from sim.documented.load.arrivals import customers_needed
 from sim.errors import SimError
 from sim.history import Outcome
+from sim.load.open_loop import Segment
+from sim.load.timed_actions import TimedAction
 from sim.scenario import Scenario, ScenarioContext
-from sim.topology.autoscaling.controller import Controller
-from sim.topology.autoscaling.model import Phase, Timing
 from sim.topology.names import chosen_environment
 
 from .checks.autoscaling_live import (

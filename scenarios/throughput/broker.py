@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from sim.actions.faults.pause import Pause
-from sim.actions.load.open_loop import Segment
-from sim.actions.load.publishing import PublishSpec, pipelining
 from sim.checks import operations as ops
+from sim.documented.load.publishing import PublishSpec, pipelining
 from sim.errors import RigError, SimError
+from sim.faults.pause import Pause
 from sim.history import Outcome
+from sim.load.open_loop import Segment
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.messaging_protocol import BrokerCluster
 from sim.support.waiting import poll

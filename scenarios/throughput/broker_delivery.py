@@ -8,11 +8,11 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 
-from sim.actions.load.direct import DirectLoad
-from sim.actions.load.open_loop import Segment
 from sim.checks.statistics.load_history import CONTROL
 from sim.errors import RigError, Unreachable
 from sim.history import Outcome
+from sim.load.direct import DirectLoad
+from sim.load.open_loop import Segment
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.messaging_protocol import BrokerCluster, Consumer, Publisher
 from sim.support.waiting import poll

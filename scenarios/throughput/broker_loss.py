@@ -10,12 +10,12 @@ from __future__ import annotations
 from contextlib import ExitStack
 from dataclasses import replace
 
-from sim.actions.faults.kill import Kill
-from sim.actions.load.open_loop import Segment
-from sim.actions.load.shop_engine import ShopEngine
-from sim.actions.load.timed_actions import TimedAction
 from sim.checks.statistics.load_history import WARM_UP
+from sim.documented.load.shop_engine import ShopEngine
 from sim.errors import SimError, Unreachable
+from sim.faults.kill import Kill
+from sim.load.open_loop import Segment
+from sim.load.timed_actions import TimedAction
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.messaging_protocol import BrokerCluster
 from sim.services.contract.queues import requests_queue

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from sim.actions.load.journeys import JOURNEYS, MIX, supported
 from sim.checks import operations as ops
-from sim.checks.capacity.stack_model import LOW_SHARE
-from sim.checks.capacity.stations import MANY_THREADS, ONE_THREAD
+from sim.documented.capacity.stack_model import LOW_SHARE
+from sim.documented.capacity.stations import MANY_THREADS, ONE_THREAD
+from sim.documented.load.journeys import JOURNEYS, MIX, supported
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 

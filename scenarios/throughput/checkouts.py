@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from sim.actions.load.arrivals import customers_needed
-from sim.actions.load.open_loop import Segment
-from sim.actions.load.people import People
-from sim.actions.seeding.gateway_adapter import GatewayAdapter
 from sim.checks import operations as ops
-from sim.checks.facts import ask
 from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP
+from sim.documented.checks.facts import ask
+from sim.documented.load.arrivals import customers_needed
+from sim.documented.load.people import People
+from sim.documented.seeding.gateway_adapter import GatewayAdapter
+from sim.load.open_loop import Segment
 from sim.scenario import Scenario, ScenarioContext
 
 from .checks.checkouts import judge_checkouts

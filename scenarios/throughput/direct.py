@@ -7,12 +7,12 @@ from contextlib import ExitStack
 from dataclasses import replace
 from typing import Generic, Protocol, TypeVar
 
-from sim.actions.faults.pause import Pause
-from sim.actions.load.direct import DirectLoad, Worker
-from sim.actions.load.open_loop import Segment
-from sim.actions.load.timed_actions import TimedAction
 from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP
 from sim.errors import SimError
+from sim.faults.pause import Pause
+from sim.load.direct import DirectLoad, Worker
+from sim.load.open_loop import Segment
+from sim.load.timed_actions import TimedAction
 from sim.scenario import ScenarioContext
 
 from .checks.direct import MEASURED_S

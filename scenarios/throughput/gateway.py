@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from sim.actions.load.open_loop import Segment
 from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP
+from sim.load.open_loop import Segment
 from sim.scenario import Scenario, ScenarioContext
 
 from .checks.gateway import judge_gateway

@@ -6,14 +6,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol
 
-from sim.actions.load.open_loop import Segment
-from sim.actions.load.samples import LoadReport
-from sim.actions.load.shop_engine import ShopEngine
-from sim.actions.load.timed_actions import TimedAction
 from sim.checks import operations as ops
 from sim.checks.statistics.load_history import WARM_UP, Load, loads
 from sim.checks.statistics.load_steps import MOST_STEPS, STEP, Promise, carried, decided, step_name
+from sim.documented.load.shop_engine import ShopEngine
 from sim.history import Outcome
+from sim.load.open_loop import Segment
+from sim.load.samples import LoadReport
+from sim.load.timed_actions import TimedAction
 from sim.scenario import Scenario, ScenarioContext
 
 from . import scraping

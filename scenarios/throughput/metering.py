@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from sim.actions.load.samples import LoadReport
-from sim.actions.load.timed_actions import TimedAction
 from sim.checks import operations as ops
 from sim.checks.statistics.histogram import Latencies
 from sim.checks.statistics.load_history import Load, loads
 from sim.history import Observation, Outcome, only
+from sim.load.samples import LoadReport
+from sim.load.timed_actions import TimedAction
 from sim.scenario import ScenarioContext
 
 from .readings import METERED, UsageReading, machine_busy_s, read

@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from urllib.parse import quote
 
-from sim.actions.load.people import client_address
-from sim.actions.seeding.client import ShopClient
-from sim.actions.seeding.fill import fill, password_of
-from sim.actions.seeding.gateway_adapter import GatewayAdapter
-from sim.actions.seeding.generate import generate
+from sim.documented.load.people import client_address
+from sim.documented.seeding.client import ShopClient
+from sim.documented.seeding.fill import fill, password_of
+from sim.documented.seeding.gateway_adapter import GatewayAdapter
+from sim.documented.seeding.generate import generate
 from sim.errors import Unreachable
 from sim.scenario import ScenarioContext
 from sim.servers.protocols.http_protocol import HttpReply

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from sim.actions.load.samples import INTERVAL_S, LoadReport
 from sim.checks import operations as ops
 from sim.history import Outcome
+from sim.load.samples import INTERVAL_S, LoadReport
 from sim.scenario import ScenarioContext
 
 

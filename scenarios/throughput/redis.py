@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from functools import partial
 
-from sim.actions.load.open_loop import Segment
 from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP
+from sim.load.open_loop import Segment
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocol import CacheServer, CacheSession
 

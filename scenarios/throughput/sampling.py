@@ -11,11 +11,11 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim.actions.load.samples import LoadReport
-from sim.actions.load.timed_actions import TimedAction
 from sim.checks import operations as ops
 from sim.errors import SimError
 from sim.history import Outcome
+from sim.load.samples import LoadReport
+from sim.load.timed_actions import TimedAction
 from sim.scenario import HostLoad, ScenarioContext, Usage
 from sim.servers.exposition import total
 from sim.services.contract.queues import requests_queue

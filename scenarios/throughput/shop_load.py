@@ -7,17 +7,17 @@ from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 
-from sim.actions.faults.fault import Fault
-from sim.actions.load.arrivals import customers_needed
-from sim.actions.load.enrolment import enrol
-from sim.actions.load.journeys import MIX, supported
-from sim.actions.load.people import People
-from sim.actions.load.shop_engine import HasShopEngine, LoadSpec, ShopEngine, locust_shop, spare_cores
-from sim.actions.seeding.fill import fill
-from sim.actions.seeding.gateway_adapter import GatewayAdapter
-from sim.actions.seeding.generate import generate
-from sim.actions.seeding.shop import part_for
+from sim.documented.load.arrivals import customers_needed
+from sim.documented.load.enrolment import enrol
+from sim.documented.load.journeys import MIX, supported
+from sim.documented.load.people import People
+from sim.documented.load.shop_engine import HasShopEngine, LoadSpec, ShopEngine, locust_shop, spare_cores
+from sim.documented.seeding.fill import fill
+from sim.documented.seeding.gateway_adapter import GatewayAdapter
+from sim.documented.seeding.generate import generate
+from sim.documented.seeding.shop import part_for
 from sim.errors import Unreachable
+from sim.faults.fault import Fault
 from sim.scenario import ScenarioContext
 
 _PRODUCTS = 12

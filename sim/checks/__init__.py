@@ -1,1 +1,1 @@
-"""Judgement from files alone: a history goes in, verdicts and figures come out."""
+"""Checks of a history that both sides share: the ledger of writes, outages, recovery and statistics."""

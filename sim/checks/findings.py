@@ -8,7 +8,7 @@
 4. An attempt that such contention left undecided is repeated. One that failed stays failed
    (:mod:`sim.checks.attempts`).
 
-:mod:`sim.checks.judging` holds the first part against interruptions and stand-ins, and lists every repeat.
+:mod:`sim.documented.checks.judging` holds the first part against interruptions and stand-ins, and lists every repeat.
 """
 
 from __future__ import annotations

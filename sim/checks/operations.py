@@ -48,11 +48,11 @@ SERVER_DOWN = "server-down"
 ABSENT = "absent"
 """Documented ``servers`` that the stack was started without, and the ``kinds`` that it has. Only on such a stack."""
 REPEAT = "repeat"
-"""``target`` is tried again, and ``why`` (:mod:`sim.actions.repeating`)."""
+"""``target`` is tried again, and ``why`` (:mod:`sim.documented.repeating`)."""
 RESET = "reset"
 """A reset of the stack; also the scenario name under which resets are recorded."""
 FAILED_REQUESTS, SIGNALS = "failed-requests", "signals"
-"""A scenario's failed requests, and what the monitoring showed meanwhile (:mod:`sim.actions.failed_requests`).
+"""A scenario's failed requests, and what the monitoring showed meanwhile (:mod:`sim.documented.failed_requests`).
 
 ``target`` is the scenario; both are recorded with ``FAILED_REQUESTS`` as their scenario name.
 """
@@ -334,7 +334,7 @@ SCRAPED = "scraped"
 """Prometheus' data about the gateway at the end, by service: ``requests``, average ``gateway_ms``."""
 STORED, ROWS, CLOCK = "stored", "rows", "clock"
 LEVEL, MACHINE, MIX, LIMITS = "level", "machine", "mix", "limits"
-"""The measurements for the capacity model (:mod:`sim.checks.capacity.demands`).
+"""The measurements for the capacity model (:mod:`sim.documented.capacity.demands`).
 
 ``limits`` is also what the engine applied to one server, compared with the document.
 """
@@ -343,7 +343,7 @@ CONDITIONS = "conditions"
 SYNC = "sync"
 """One decision of the autoscaler: ``{"at_s", "current", "desired", "phase", "percents", "pods": [{"ready", …}]}``."""
 
-# Answers of single servers, compared with the document (:mod:`sim.checks.facts`).
+# Answers of single servers, compared with the document (:mod:`sim.documented.checks.facts`).
 ENGINE_STATE, IMAGE, ENVIRONMENT, VERSION = "engine-state", "image", "environment", "version"
 ACCOUNTS = "accounts"
 ALERTMANAGERS = "alertmanagers"

@@ -13,7 +13,7 @@ from sim.cli.options import Command
 from sim.errors import RigError
 
 if TYPE_CHECKING:
-    from sim.backends.kubernetes.api import KubernetesApi
+    from sim.cluster.api import KubernetesApi
 
 
 def manifest_options(command: Command) -> Command:
@@ -62,8 +62,8 @@ def api_server(*, wanted: bool | None) -> Iterator[tuple[KubernetesApi | None, s
     if wanted is False:
         yield None, "no API server was asked (--no-server)"
         return
-    from sim.backends.containers.engine import connect  # noqa: PLC0415 - the engine's libraries are slow to load
-    from sim.backends.kubernetes.dry_run.server import bare_api_server  # noqa: PLC0415
+    from sim.cluster.dry_run.server import bare_api_server  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415 - the engine's libraries are slow to load
 
     with ExitStack() as running:
         api, why_not = None, ""

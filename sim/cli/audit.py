@@ -19,10 +19,10 @@ from sim.cli.verify.command import EXIT_CODES, request_of, verification_of
 from sim.cli.verify.options import VerifyOptions, options_of
 from sim.cli.verify.output import showing_progress
 from sim.cli.verify.plan import Plan, make_plan, plan_without_settings, with_project_defaults
+from sim.documented.report.audit import WRITERS, audit_text
 from sim.errors import BadInput
 from sim.manifests.audit.model import Audit
 from sim.manifests.units.finding import has_manifests
-from sim.report.audit import WRITERS, audit_text
 from sim.result import Result
 from sim.support.settings.project import find_project
 from sim.topology.model import EnvironmentName
@@ -142,7 +142,7 @@ def audit_rendered(topology_path: Path | None, environment: EnvironmentName) -> 
 def _audit_topology(
     chosen: VerifyOptions, topology_path: Path | None, environment: EnvironmentName
 ) -> tuple[Status, Audit]:
-    from sim.manifests.audit.topology_budgets import budget_findings  # noqa: PLC0415
+    from sim.documented.topology.budget_audit import budget_findings  # noqa: PLC0415
     from sim.topology.load import PACKAGED, read_topology_file  # noqa: PLC0415
 
     file = read_topology_file(topology_path)
@@ -157,7 +157,7 @@ def _audit_topology(
 def _temporary_manifests(topology_path: Path | None, environment: EnvironmentName) -> Iterator[tuple[Path, Path, Path]]:
     """A temporary tree, its overlay for the environment, and its folder for Argo CD."""
     from sim.cli.documented_manifests import kustomize_files  # noqa: PLC0415
-    from sim.manifests.render.kustomize.layout import Layout  # noqa: PLC0415
+    from sim.documented.render.kustomize.layout import Layout  # noqa: PLC0415
     from sim.topology.load import read_topology_file  # noqa: PLC0415 - slow to load, and a PATH needs none of it
 
     topology = read_topology_file(topology_path).topology

@@ -12,16 +12,16 @@ from typing import TYPE_CHECKING
 
 import click
 
-from sim.backends.kubernetes.backend import Kubernetes
 from sim.cli import options
 from sim.cli.cluster_power import power
 from sim.cli.stack.stacks import remove_stack
 from sim.cli.terminal.consent import require_consent, yes_option
 from sim.cli.terminal.spinner import say, spinner
+from sim.documented.kubernetes.backend import Kubernetes
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 
 if TYPE_CHECKING:
-    from sim.backends.kubernetes.inspection.status import ClusterStatus
+    from sim.cluster.inspection.status import ClusterStatus
 
 _MOST_NODES = 20
 _ZONE = re.compile(r"[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?")  # a label's value
@@ -61,13 +61,13 @@ def up(
 ) -> int:
     """Start a cluster and leave it running. If it is already up, restart any stopped component."""
     with spinner("loading"):
-        from sim.backends.containers.engine import connect  # noqa: PLC0415
-        from sim.backends.containers.saved import cluster_state  # noqa: PLC0415
-        from sim.backends.kubernetes.cluster import DEFAULT_ID  # noqa: PLC0415 - drivers are imported only when needed
-        from sim.backends.kubernetes.inspection.status import cluster_status  # noqa: PLC0415
-        from sim.backends.kubernetes.lifecycle import ClusterSpec, open_cluster, resume_cluster, start_cluster  # noqa: PLC0415
-        from sim.backends.kubernetes.operators.real.preparing import preparing  # noqa: PLC0415
         from sim.cli.cluster_operators import install_all, operators_named  # noqa: PLC0415
+        from sim.cluster.cluster import DEFAULT_ID  # noqa: PLC0415 - drivers are imported only when needed
+        from sim.cluster.inspection.status import cluster_status  # noqa: PLC0415
+        from sim.cluster.lifecycle import ClusterSpec, open_cluster, resume_cluster, start_cluster  # noqa: PLC0415
+        from sim.cluster.operators.real.preparing import preparing  # noqa: PLC0415
+        from sim.engine.connection import connect  # noqa: PLC0415
+        from sim.stacks.saved import cluster_state  # noqa: PLC0415
         from sim.topology.load import read_topology_file, same_platform  # noqa: PLC0415
 
     options.check_stack_name(name)
@@ -103,7 +103,7 @@ def up(
 @_cluster_option
 def kubeconfig(*, stack: str | None) -> None:
     """Print the path of the cluster's own kubeconfig, for KUBECONFIG or --kubeconfig."""
-    from sim.backends.kubernetes.cluster import load_cluster, resolve_cluster_id  # noqa: PLC0415 - as above
+    from sim.cluster.cluster import load_cluster, resolve_cluster_id  # noqa: PLC0415 - as above
 
     click.echo(load_cluster(resolve_cluster_id(stack)).kubeconfig)
 
@@ -114,7 +114,7 @@ def kubeconfig(*, stack: str | None) -> None:
 @click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
 def kubectl(*, stack: str | None, print_path: bool, arguments: tuple[str, ...]) -> None:
     """Run kubectl against the cluster. If it is not in PATH, it is downloaded from conda-forge once."""
-    from sim.backends.kubernetes.cluster import load_cluster, resolve_cluster_id  # noqa: PLC0415 - as above
+    from sim.cluster.cluster import load_cluster, resolve_cluster_id  # noqa: PLC0415 - as above
     from sim.support.programs import program_path  # noqa: PLC0415
 
     program = program_path("kubectl")
@@ -131,10 +131,10 @@ def kubectl(*, stack: str | None, print_path: bool, arguments: tuple[str, ...]) 
 def status(*, stack: str | None, as_json: bool) -> int:
     """Show the state of the control plane, the agent and the nodes. Exit 3 unless all are ready."""
     with spinner("loading"):
-        from sim.backends.containers.engine import connect  # noqa: PLC0415
-        from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
-        from sim.backends.kubernetes.inspection.status import cluster_status  # noqa: PLC0415
-        from sim.backends.kubernetes.lifecycle import open_cluster  # noqa: PLC0415
+        from sim.cluster.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
+        from sim.cluster.inspection.status import cluster_status  # noqa: PLC0415
+        from sim.cluster.lifecycle import open_cluster  # noqa: PLC0415
+        from sim.engine.connection import connect  # noqa: PLC0415
 
     running = open_cluster(resolve_cluster_id(stack))
     return _print_status(cluster_status(connect(), running), as_json=as_json)
@@ -146,8 +146,8 @@ def status(*, stack: str | None, as_json: bool) -> int:
 def down(*, stack: str | None, yes: bool) -> None:
     """Remove a cluster: its control plane, nodes, agent, network, volumes and credentials."""
     with spinner("connecting to the engine"):
-        from sim.backends.containers.saved.cluster_state import developed_in  # noqa: PLC0415
-        from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
+        from sim.cluster.cluster import resolve_cluster_id  # noqa: PLC0415 - as above
+        from sim.stacks.saved.cluster_state import developed_in  # noqa: PLC0415
 
         cluster_id = resolve_cluster_id(stack)
     if not stack and (project := developed_in(cluster_id)):
@@ -163,10 +163,10 @@ def down(*, stack: str | None, yes: bool) -> None:
 def sync(*, application: str, prune: bool, stack: str | None) -> int:
     """Sync an Application from Git, using the Argo CD stand-in. Exit 1 if the sync fails."""
     with spinner(f"syncing {application}"):
-        from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415
-        from sim.backends.kubernetes.gitops import asking  # noqa: PLC0415
-        from sim.backends.kubernetes.lifecycle import open_cluster  # noqa: PLC0415
         from sim.clock import SystemClock  # noqa: PLC0415 - as above
+        from sim.cluster.cluster import resolve_cluster_id  # noqa: PLC0415
+        from sim.cluster.gitops import asking  # noqa: PLC0415
+        from sim.cluster.lifecycle import open_cluster  # noqa: PLC0415
 
         found = asking.sync(open_cluster(resolve_cluster_id(stack)).api, SystemClock(), application, prune=prune)
     click.echo("\n".join(asking.result_lines(application, found)))

@@ -6,13 +6,13 @@ import time
 from collections.abc import Mapping, Sequence
 from concurrent.futures import Future
 
-from sim.backends.images.building import elapsed_text
-from sim.backends.kubernetes.operators.real.installing import install
-from sim.backends.kubernetes.operators.real.operator import RealOperator
-from sim.backends.kubernetes.operators.real.preparing import Prepared, for_cluster
-from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
-from sim.backends.kubernetes.running import RunningCluster
 from sim.cli.terminal.spinner import say, spinner
+from sim.cluster.operators.real.installing import install
+from sim.cluster.operators.real.operator import RealOperator
+from sim.cluster.operators.real.preparing import Prepared, for_cluster
+from sim.cluster.operators.real.table import REAL_OPERATORS
+from sim.cluster.running import RunningCluster
+from sim.engine.images.building import elapsed_text
 from sim.errors import BadInput, SimError
 
 

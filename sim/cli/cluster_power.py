@@ -15,9 +15,9 @@ from sim.cli.terminal.spinner import say, spinner
 def power(*, names: tuple[str, ...], state: str, zone: str | None, stack: str | None) -> None:
     """Power nodes off or on. A node is killed with its pods, and Kubernetes has to detect the failure."""
     with spinner("loading"):
-        from sim.backends.kubernetes.cluster import resolve_cluster_id  # noqa: PLC0415 - drivers are imported only when needed
-        from sim.backends.kubernetes.lifecycle import open_with_real_nodes  # noqa: PLC0415
-        from sim.backends.kubernetes.nodes.power import chosen_nodes, set_power  # noqa: PLC0415
+        from sim.cluster.cluster import resolve_cluster_id  # noqa: PLC0415 - drivers are imported only when needed
+        from sim.cluster.lifecycle import open_with_real_nodes  # noqa: PLC0415
+        from sim.cluster.nodes.power import chosen_nodes, set_power  # noqa: PLC0415
 
     running = open_with_real_nodes(resolve_cluster_id(stack), say)
     nodes = chosen_nodes(running.cluster.nodes, names, zone)

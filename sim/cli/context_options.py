@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 import click
 import yaml
 
-from sim.backends.kubernetes.shared.limits import Limits
 from sim.cli.options import Command
+from sim.cluster.shared.limits import Limits
 from sim.errors import BadInput
 
 if TYPE_CHECKING:
-    from sim.backends.kubernetes.drilled import Work
+    from sim.cluster.drilled import Work
 
 _NEED_A_CONTEXT = ("dry_run", "time_limit", "error_limit", "probe_image", "probe_user", "disposable")
 
@@ -85,7 +85,7 @@ def refuse_misuse(name: str | None, others: Iterable[str]) -> None:
 
 
 def print_role(namespaces: Iterable[str], activities: Collection[Work]) -> None:
-    from sim.backends.kubernetes.shared.roles import smallest_roles  # noqa: PLC0415 - loads the client
+    from sim.cluster.shared.roles import smallest_roles  # noqa: PLC0415 - loads the client
 
     roles = smallest_roles(namespaces, activities)
     click.echo(yaml.safe_dump_all(roles, sort_keys=False, default_flow_style=None), nl=False)

@@ -84,7 +84,7 @@ def _with_dry_run(
             return replace(
                 changes, notes=(*changes.notes, f"updates not checked, except for a few immutable fields: {why_not}")
             )
-        from sim.backends.kubernetes.dry_run.updates import dry_run_updates  # noqa: PLC0415 - slow to load
+        from sim.cluster.dry_run.updates import dry_run_updates  # noqa: PLC0415 - slow to load
 
         answers = dry_run_updates(api, old.objects, new.objects)
     notes = (*changes.notes, f"not checked: {answers.gaps}") if answers.unchecked else changes.notes

@@ -22,10 +22,10 @@ _COLOURS = {"ok": "green", "warning": "yellow", "problem": "red"}
 @click.pass_context
 def doctor(context: click.Context, *, install: bool, as_json: bool) -> None:
     """Check the container engine, limits, resources and leftovers of old runs. Exit 3 if no stack can run."""
-    from sim.backends.containers.diagnosis.doctor import examine  # noqa: PLC0415
-    from sim.backends.containers.diagnosis.doctor_checks import CGROUPS, Check, Level, healthy  # noqa: PLC0415 - loaded only when needed
-    from sim.backends.containers.diagnosis.provision import provision  # noqa: PLC0415
-    from sim.backends.kubernetes.control_plane.prerequisites import why_no_nodes  # noqa: PLC0415
+    from sim.cluster.control_plane.prerequisites import why_no_nodes  # noqa: PLC0415
+    from sim.engine.doctor.doctor_checks import CGROUPS, Check, Level, healthy  # noqa: PLC0415 - loaded only when needed
+    from sim.engine.doctor.provision import provision  # noqa: PLC0415
+    from sim.stacks.doctor import examine  # noqa: PLC0415
 
     checks: tuple[Check, ...] = ()
     if install:

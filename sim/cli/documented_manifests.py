@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from sim.backends.preparing import StackOptions, on_single_servers, planner
 from sim.cli.terminal.spinner import say
-from sim.manifests.render.documented import documented_images
+from sim.documented.backends.preparing import StackOptions, on_single_servers, planner
+from sim.documented.render.documented import documented_images
 from sim.topology.load import read_topology_file
 from sim.topology.plan.model import Plan
 
@@ -19,7 +19,7 @@ def kustomize_files(
     topology_path: Path | None, repository: str = ANY_REPOSITORY
 ) -> tuple[Mapping[str, str], Sequence[Plan]]:
     """The manifests by file name, and the plan of each environment."""
-    from sim.manifests.render.kustomize.tree import kustomize_tree  # noqa: PLC0415 - the largest of them, and rarely asked for
+    from sim.documented.render.kustomize.tree import kustomize_tree  # noqa: PLC0415 - the largest of them, and rarely asked for
 
     document = on_single_servers(read_topology_file(topology_path), say)
     topology = document.topology

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from sim.backends.images.lock import LOCK_FILE, Lock, digests_by_file, load_lock, with_digests
 from sim.cli import options
+from sim.engine.images.lock import LOCK_FILE, Lock, digests_by_file, load_lock, with_digests
 from sim.errors import BadInput, RigError, SimError
 from sim.support.whole_files import write_whole
 
@@ -51,7 +51,7 @@ def images(context: click.Context) -> None:
 @options.json_option
 def list_images(*, lock_path: Path = LOCK_FILE, as_json: bool = False) -> None:
     """Show the image of each component, and its fidelity to the document."""
-    from sim.backends.images.ensure import resolve_present  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.engine.images.ensure import resolve_present  # noqa: PLC0415 - drivers are imported only when needed
 
     lock = load_lock(lock_path)
     present = resolve_present(lock=lock)
@@ -102,9 +102,9 @@ def ensure(
     *, components: tuple[str, ...], lock_path: Path, offline: bool, from_source: tuple[str, ...], as_json: bool
 ) -> None:
     """Pull or build the images that are missing. Default: all that a stack needs."""
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.images.ensure import ensure_images  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.images.store import tag_latest  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415
+    from sim.engine.images.ensure import ensure_images  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.engine.images.store import tag_latest  # noqa: PLC0415
 
     lock = load_lock(lock_path)
     wanted = components or lock.servers
@@ -123,9 +123,9 @@ def ensure(
 @lock_option
 def lock_digests(*, components: tuple[str, ...], lock_path: Path) -> None:
     """Resolve each image's digest from its registry and write it to the lock file."""
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.images.registry import Registries  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.images.resolution import ImageUnavailableError  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415
+    from sim.engine.images.registry import Registries  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.engine.images.resolution import ImageUnavailableError  # noqa: PLC0415
 
     lock = load_lock(lock_path)
     for name in components:
@@ -164,9 +164,9 @@ def _write(path: Path, text: str) -> None:
 @options.server_versions_option
 def export(*, file: Path, lock_path: Path) -> None:
     """Write all images a stack runs from into FILE, for an offline machine."""
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.images.archive import export_images, exportable_images  # noqa: PLC0415 - as above
-    from sim.backends.images.ensure import resolve_present  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415
+    from sim.engine.images.archive import export_images, exportable_images  # noqa: PLC0415 - as above
+    from sim.engine.images.ensure import resolve_present  # noqa: PLC0415
 
     lock = load_lock(lock_path)
     client = connect()
@@ -179,8 +179,8 @@ def export(*, file: Path, lock_path: Path) -> None:
 @click.argument("file", type=click.Path(path_type=Path))
 def import_file(*, file: Path) -> None:
     """Load a file from 'sim images export', after checking its integrity."""
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.images.archive import import_images  # noqa: PLC0415 - as above
+    from sim.engine.connection import connect  # noqa: PLC0415
+    from sim.engine.images.archive import import_images  # noqa: PLC0415 - as above
 
     loaded = import_images(connect(), file)
     click.echo(f"{file}: {len(loaded)} images loaded")
@@ -190,7 +190,7 @@ def import_file(*, file: Path) -> None:
 @click.argument("folder", type=click.Path(path_type=Path, file_okay=False))
 def restore_cache(*, folder: Path) -> None:
     """Start a CI job with what 'save-cache' has left in FOLDER, if anything."""
-    from sim.backends.images.job_cache import restore  # noqa: PLC0415 - as above
+    from sim.engine.images.job_cache import restore  # noqa: PLC0415 - as above
 
     _use_cache(restore, folder)
 
@@ -199,7 +199,7 @@ def restore_cache(*, folder: Path) -> None:
 @click.argument("folder", type=click.Path(path_type=Path, file_okay=False))
 def save_cache(*, folder: Path) -> None:
     """Keep sim's images and downloaded programs in FOLDER, for the next CI job."""
-    from sim.backends.images.job_cache import save  # noqa: PLC0415 - as above
+    from sim.engine.images.job_cache import save  # noqa: PLC0415 - as above
 
     _use_cache(save, folder)
 

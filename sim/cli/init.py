@@ -15,11 +15,11 @@ from click.core import ParameterSource
 from sim.cli.docs import manual_folder
 from sim.cli.output_file import write_output
 from sim.cli.terminal.spinner import say, spinner
+from sim.documented.first_topology.drafting import Drafted, draft_topology
+from sim.documented.first_topology.workloads import read_workloads
 from sim.errors import BadInput
-from sim.manifests.first_topology.compose import compose_files, read_compose
-from sim.manifests.first_topology.drafting import Drafted, draft_topology
-from sim.manifests.first_topology.part import Part
-from sim.manifests.first_topology.workloads import read_workloads
+from sim.manifests.compose.part import Part
+from sim.manifests.compose.reading import compose_files, read_compose
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.units.finding import Unit, chosen, find_units, has_manifests
 from sim.support.gated_output import unredacted

@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 import click
 
-from sim.backends.images import server_versions
+from sim.engine.images import server_versions
 from sim.errors import BadInput
 from sim.support.hints import for_stack
 from sim.support.settings.project import STACK_VARIABLE, default_stack, find_project
@@ -140,7 +140,7 @@ def note_stack(context: click.Context, _option: click.Parameter, stack: str | No
 
 
 def mind_borrowed_stacks(stack: str | None, *, warns: bool) -> None:
-    from sim.backends.containers.saved import cluster_state  # noqa: PLC0415 - slow to load
+    from sim.stacks.saved import cluster_state  # noqa: PLC0415 - slow to load
 
     if any(map(cluster_state.has_manifests, cluster_state.remembered())):
         from sim.cli.stack import borrowed  # noqa: PLC0415

@@ -9,20 +9,20 @@ from pathlib import Path
 
 import click
 
-from sim.backends.preparing import StackOptions, planner
 from sim.cli import options
+from sim.documented.backends.preparing import StackOptions, planner
+from sim.documented.render.documented import documented_images
 from sim.errors import BadInput
+from sim.manifests.policies.implied_pods import with_implied_pods
+from sim.manifests.policies.loading import Manifests
 from sim.manifests.read.policies import load_manifests
-from sim.manifests.render.documented import documented_images
+from sim.policies.matrix import matrix_text
+from sim.policies.name_resolution import notes_on_names
+from sim.policies.table import expected_table, table_document
 from sim.support.wrapping import wrapped
 from sim.topology.load import read_topology_file
 from sim.topology.model import EnvironmentName
 from sim.topology.plan.cluster import cluster_of
-from sim.topology.policy.implied_pods import with_implied_pods
-from sim.topology.policy.loading import Manifests
-from sim.topology.policy.matrix import matrix_text
-from sim.topology.policy.name_resolution import notes_on_names
-from sim.topology.policy.table import expected_table, table_document
 
 _ANY_SUBNET = "10.0.0.0/24"
 
@@ -70,9 +70,9 @@ def denied(*, stack: str | None, as_json: bool) -> None:
     It needs a stack from 'sim up --audit', where policies block nothing; add '--policies DIR' to test yours.
     It lists source, destination, port and count since each pod started, most frequent first.
     """
-    from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.documented.containers.stack import open_stack  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.stacks.inventory import resolve_stack_id  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     if not found.plan.audit_policies:

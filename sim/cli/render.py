@@ -7,17 +7,17 @@ from pathlib import Path
 
 import click
 
-from sim.backends.preparing import StackOptions, images_for, planner
 from sim.cli import options
 from sim.cli.docs import manual_folder
 from sim.cli.documented_manifests import ANY_REPOSITORY, ANY_SUBNET, kustomize_files
 from sim.cli.terminal.spinner import say
+from sim.documented.backends.preparing import StackOptions, images_for, planner
+from sim.documented.render.compose import project_subnet, render_compose, render_secrets
+from sim.documented.render.documented import documented_images
+from sim.documented.render.edited_files import keep_if_edited
+from sim.documented.render.policies import policy_files
+from sim.documented.render.prometheus import render_prometheus
 from sim.errors import BadInput
-from sim.manifests.render.compose import project_subnet, render_compose, render_secrets
-from sim.manifests.render.documented import documented_images
-from sim.manifests.render.edited_files import keep_if_edited
-from sim.manifests.render.policies import policy_files
-from sim.manifests.render.prometheus import render_prometheus
 from sim.support.settings import project
 from sim.support.whole_files import write_whole
 from sim.topology.load import TopologyFile, read_topology_file
@@ -83,7 +83,7 @@ def boards(*, directory: Path, topology_path: Path | None) -> None:
 
     They query any Prometheus that scrapes the platform's servers: select it at the top of the dashboard.
     """
-    from sim.topology.boards.grafana import board_files  # noqa: PLC0415 - only this command needs them
+    from sim.documented.boards.grafana import board_files  # noqa: PLC0415 - only this command needs them
 
     for name, content in board_files(read_topology_file(topology_path).topology).items():
         _write_rendered(directory / name, content)
@@ -123,8 +123,8 @@ def kustomize(*, directory: Path, topology_path: Path | None, repository: str, s
     Files that you wrote or edited are never overwritten. Without settings, DIR gets a sim.toml with the checkout as
     a journey for sim verify.
     """
-    from sim.manifests.render.kustomize.small import small_overlays  # noqa: PLC0415 - rarely asked for
-    from sim.manifests.render.owned_files import write_owned  # noqa: PLC0415
+    from sim.documented.render.kustomize.small import small_overlays  # noqa: PLC0415 - rarely asked for
+    from sim.documented.render.owned_files import write_owned  # noqa: PLC0415
 
     files, plans = kustomize_files(topology_path, repository)
     if small:
@@ -146,7 +146,7 @@ def _add_checkout_journey(directory: Path, topology: Topology) -> None:
 
     Not below a project's settings either, which it would hide.
     """
-    from sim.manifests.render.kustomize.checkout import checkout_journey  # noqa: PLC0415 - only this command needs it
+    from sim.documented.render.kustomize.checkout import checkout_journey  # noqa: PLC0415 - only this command needs it
 
     file = directory / project.FILE
     journey = checkout_journey(topology)
@@ -159,7 +159,7 @@ def _add_checkout_journey(directory: Path, topology: Topology) -> None:
 @options.topology_option
 def contract(*, directory: Path, topology_path: Path | None) -> None:
     """Write CONTRACT.md: the requirements for an image that replaces a service."""
-    from sim.manifests.render.contract_page import render_contract  # noqa: PLC0415 - only this command reads every route
+    from sim.documented.render.contract_page import render_contract  # noqa: PLC0415 - only this command reads every route
 
     _write_rendered(directory / "CONTRACT.md", render_contract(read_topology_file(topology_path).topology))
 
@@ -174,8 +174,8 @@ def fields(*, directory: Path) -> None:
 
 def _keep_secrets(path: Path, plan: Plan) -> None:
     """Keeps existing secrets and adds missing ones, which Compose would treat as empty."""
-    from sim.backends.containers.saved.env_file import env_values, read_env_text  # noqa: PLC0415 - only when there is something to write
-    from sim.backends.containers.saved.secrets import stack_secrets  # noqa: PLC0415
+    from sim.stacks.saved.env_file import env_values, read_env_text  # noqa: PLC0415 - only when there is something to write
+    from sim.stacks.saved.secrets import stack_secrets  # noqa: PLC0415
 
     kept = read_env_text(path)
     present = env_values(kept)

@@ -10,7 +10,8 @@ import os
 import signal
 import sys
 from contextlib import suppress
-from sim.backends.containers.watchdog import RELEASE
+
+from sim.stacks.watchdog import RELEASE
 
 _DEADLINE_S = 120.0
 _RETRY_S = 0.5
@@ -31,12 +32,12 @@ def _sweep_with_retries(stack_id: str) -> None:
     Holds the stack's lock: a new sim process may use the same name by now, and a stack that it keeps must not be
     removed.
     """
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.saved import cluster_state, state  # noqa: PLC0415 - slow to load
-    from sim.backends.containers.stack import heal_orphaned_faults  # noqa: PLC0415
-    from sim.backends.containers.sweeping import QUIET_S, remove_bare_pods, sweep  # noqa: PLC0415
     from sim.clock import SystemClock  # noqa: PLC0415 - nothing heavy before it is needed
+    from sim.documented.containers.stack import heal_orphaned_faults  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415
     from sim.errors import SimError  # noqa: PLC0415
+    from sim.stacks.saved import cluster_state, state  # noqa: PLC0415 - slow to load
+    from sim.stacks.sweeping import QUIET_S, remove_bare_pods, sweep  # noqa: PLC0415
     from sim.support.waiting import poll  # noqa: PLC0415
 
     def clean_up() -> bool:
@@ -55,8 +56,8 @@ def _sweep_with_retries(stack_id: str) -> None:
 
 
 def _kept(stack_id: str) -> bool:
-    from sim.backends.containers.saved import state  # noqa: PLC0415
     from sim.errors import SimError  # noqa: PLC0415
+    from sim.stacks.saved import state  # noqa: PLC0415
 
     with suppress(SimError):
         return state.load(stack_id).kept

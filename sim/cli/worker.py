@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sim.cli.runs.known_scenarios import known_scenarios
-from sim.run.workers.process import main
+from sim.documented.run.workers.process import main
 
 if __name__ == "__main__":
     main(known_scenarios)

@@ -1,1 +1,1 @@
-"""Keeps the released path of the Locust file. The load generators are in :mod:`sim.actions.load`."""
+"""Open-loop load generators, and the samples that they take. ``locustfile.py`` is for the ``locust`` command."""

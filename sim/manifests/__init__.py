@@ -1,1 +1,1 @@
-"""Kubernetes objects: read, audit, diff and render them."""
+"""Kubernetes objects: reads them with Kustomize and Helm, and discovers, audits and compares them."""

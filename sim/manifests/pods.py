@@ -15,10 +15,10 @@ from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import Beyond
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import labels, mapping, selector
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.label_index import LabelIndex
-from sim.topology.policy.objects import LabelSelector, Operator, Requirement
+from sim.policies.label_index import LabelIndex
+from sim.policies.objects import LabelSelector, Operator, Requirement
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 
 _POD_NAME = "statefulset.kubernetes.io/pod-name"
 # Controllers set these, with values that differ between the pods or the revisions of one workload.

@@ -1,1 +1,1 @@
-"""What people read: the terminal's summary, the page, JUnit and the checklist."""
+"""The writers and charts that all reports share: HTML, JUnit, SARIF and text."""

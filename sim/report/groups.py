@@ -6,9 +6,9 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
+from sim.manifests.workloads import WORKLOADS
 from sim.result import Origin, Result, Rule, Severity, Step, unfinished
 from sim.support.wording import counted
-from sim.topology.policy.workloads import WORKLOADS
 from sim.verdict import Fidelity, Status
 
 _MEASURED_ON = {Fidelity.SAME_SOFTWARE: "sim's build of the software", Fidelity.STAND_IN: "a stand-in"}

@@ -1,1 +1,1 @@
-"""One folder for each kind of server: its plan, client, readiness probe and in-memory model."""
+"""One folder for each kind of server in anybody's manifests: recognition, client, ledger and image."""

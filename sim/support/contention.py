@@ -1,6 +1,6 @@
 """Whether a run had to wait for CPU or disk because of something outside it: the only excuse for a missed time limit.
 
-:mod:`sim.backends.containers.contention` measures it. The run's own load and its own limits are not part of it.
+:mod:`sim.engine.contention` measures it. The run's own load and its own limits are not part of it.
 """
 
 from __future__ import annotations

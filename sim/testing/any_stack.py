@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.inventory import meant_manifests, resolve_stack_id
-from sim.backends.containers.live_stack import LiveStack
-from sim.backends.containers.saved import cluster_state
-from sim.backends.containers.stack import open_stack
-from sim.manifest_stack.opening import open_manifests
+from sim.develop.opening import open_manifests
+from sim.documented.containers.stack import open_stack
+from sim.engine.connection import connect
+from sim.stacks.inventory import meant_manifests, resolve_stack_id
+from sim.stacks.live_stack import LiveStack
+from sim.stacks.saved import cluster_state
 
 
 def meant_stack(stack: str | None) -> str:

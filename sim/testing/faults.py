@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Self
 from sim.errors import BadInput, RigError
 
 if TYPE_CHECKING:
-    from sim.backends.containers.live_stack import LiveStack
+    from sim.stacks.live_stack import LiveStack
     from sim.testing.link import Link
     from sim.topology.model import Topology
 
@@ -70,11 +70,11 @@ class Faults:
 
     def inject(self, name: str, *targets: str, against: tuple[str, ...] = (), **options: float) -> ActiveFault:
         """Any fault that ``sim fault list`` names and that stays active. Raises RigError when no effect was seen."""
-        from sim.actions.faults.by_hand import context_on
-        from sim.actions.faults.table import DRILL_FAULTS, FaultRequest, kind_of, make_fault
         from sim.checks.operations import FAULT
         from sim.clock import SystemClock
-        from sim.manifest_stack.opening import faults_of
+        from sim.develop.opening import faults_of
+        from sim.faults.by_hand import context_on
+        from sim.faults.table import DRILL_FAULTS, FaultRequest, kind_of, make_fault
         from sim.topology.plan.resolver import fault_targets
 
         if not kind_of(name).stays and name not in DRILL_FAULTS:

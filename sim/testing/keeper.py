@@ -19,8 +19,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, TextIO, TypedDict
 
 from sim.support.gated_output import gated_streams
+from sim.support.locks import lock, try_lock
 from sim.support.redaction import GATE
-from sim.testing.locks import lock, try_lock
 
 if TYPE_CHECKING:
     from sim.testing.platform import Platform

@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from pathlib import PurePosixPath
 from urllib.parse import unquote
 
-from sim.backends.kubernetes.nodes.changes import GONE, Change, Watched, delete_added_files, record_files
-from sim.backends.kubernetes.nodes.copies import LAYER, NodeCopies
-from sim.manifest_stack.checkpoints.members import Member, sign_of_unknown_server
-from sim.manifest_stack.checkpoints.survey import Source, Survey
-from sim.manifest_stack.stack import ManifestStack
+from sim.cluster.nodes.changes import GONE, Change, Watched, delete_added_files, record_files
+from sim.cluster.nodes.copies import LAYER, NodeCopies
+from sim.develop.checkpoints.members import Member, sign_of_unknown_server
+from sim.develop.checkpoints.survey import Source, Survey
+from sim.develop.stack import ManifestStack
 
 _OF_LOGS = frozenset({"log", "logs"})
 _LONGEST_NAME = 240

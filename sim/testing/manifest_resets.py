@@ -9,18 +9,17 @@ from dataclasses import dataclass, field
 from operator import methodcaller
 from typing import TextIO
 
-from sim.backends.containers.data import freshness
-from sim.backends.containers.saved import checkpoints
-from sim.backends.containers.saved.checkpoints import FIRST_START, SET_ASIDE, Checkpoint
-from sim.backends.kubernetes.nodes.changes import GONE
+from sim.cluster.nodes.changes import GONE
+from sim.develop.checkpoints.resetting import heal
+from sim.develop.data import ROWS
+from sim.develop.stack import ManifestStack
 from sim.errors import RigError, SimError
-from sim.manifest_stack.checkpoints.resetting import heal
-from sim.manifest_stack.data import ROWS
-from sim.manifest_stack.stack import ManifestStack
 from sim.report.printable import one_line
 from sim.servers.data_parts import RecordedContents
+from sim.stacks.saved import checkpoints, freshness
+from sim.stacks.saved.checkpoints import FIRST_START, SET_ASIDE, Checkpoint
+from sim.support.locks import lock
 from sim.support.wording import some
-from sim.testing.locks import lock
 from sim.testing.manifest_files import StackFiles, servers_without_client
 from sim.testing.resetting import release_databases, reset_contents
 

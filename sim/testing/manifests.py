@@ -10,19 +10,18 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 
-from sim.backends.containers.data import freshness
-from sim.backends.containers.inventory import meant_manifests
-from sim.backends.containers.saved import checkpoints, state
-from sim.backends.containers.saved.checkpoints import FIRST_START, SET_ASIDE
+from sim.develop.checkpoints.members import beyond_checkpoints
+from sim.develop.checkpoints.resetting import heal
+from sim.develop.opening import open_manifests
+from sim.develop.saved import load_deployment
+from sim.develop.stack import ManifestStack
+from sim.develop.starting import started_stack
+from sim.develop.workloads import Workloads
 from sim.errors import BadInput, RigError, SimError
-from sim.manifest_stack.checkpoints.members import beyond_checkpoints
-from sim.manifest_stack.checkpoints.resetting import heal
-from sim.manifest_stack.opening import open_manifests
-from sim.manifest_stack.saved import load_deployment
-from sim.manifest_stack.stack import ManifestStack
-from sim.manifest_stack.starting import started_stack
-from sim.manifest_stack.workloads import Workloads
 from sim.manifests.read.charts import DEFAULT_RELEASE
+from sim.stacks.inventory import meant_manifests
+from sim.stacks.saved import checkpoints, freshness, state
+from sim.stacks.saved.checkpoints import FIRST_START, SET_ASIDE
 from sim.support.settings.project import Project, find_project
 from sim.support.wording import Say
 from sim.testing import NO_RESET, QUICK, RESTART

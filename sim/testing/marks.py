@@ -6,11 +6,11 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from sim.backends.preparing import StackOptions, check_names
+from sim.documented.backends.preparing import StackOptions, check_names
 from sim.errors import BadInput
+from sim.support.quantities import parse_duration_s
 from sim.testing.keeper import Request
 from sim.topology.load import read_topology_file
-from sim.topology.quantities import parse_duration_s
 
 USAGE = 'mark the test: @pytest.mark.sim("orders")'
 _OPTIONS = frozenset({"broker_cluster", "reset"})

@@ -10,13 +10,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, TextIO
 
 from sim.errors import RigError, SimError
+from sim.support.locks import try_lock
 from sim.support.redaction import GATE
 from sim.support.settings.project import find_project, other_manifests
 from sim.support.wording import Say
 from sim.testing import QUICK, shared
 from sim.testing.faults import ActiveFault
 from sim.testing.keeper import OwnManifests, Request
-from sim.testing.locks import try_lock
 from sim.testing.marks import Mark, names_of, request_for
 from sim.testing.platform import Platform
 from sim.testing.server_logs import logs_since
@@ -24,7 +24,7 @@ from sim.testing.starting import open_platform, started
 from sim.topology.plan.model import ServerKind
 
 if TYPE_CHECKING:
-    from sim.backends.containers.live_stack import LiveStack
+    from sim.stacks.live_stack import LiveStack
 
 _Stack = tuple[str, tuple[str, ...]]
 """Its name and its servers."""
@@ -179,7 +179,7 @@ class Operations:
 
     def abandon(self) -> None:
         """Its tests have ended. Commands wait from now on: healing their faults may delay the return for long."""
-        from sim.backends.containers.saved.checkpoints import abandoned_lock  # noqa: PLC0415 - slow to load
+        from sim.stacks.saved.checkpoints import abandoned_lock  # noqa: PLC0415 - slow to load
 
         if self._shared:
             self._abandoned = try_lock(abandoned_lock(self._shared.platform.name), shared=True, create=False)

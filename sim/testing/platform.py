@@ -21,8 +21,8 @@ from sim.testing.faults import Faults, LinkedFaults
 from sim.testing.link import Link, outside_of_tests
 
 if TYPE_CHECKING:
-    from sim.backends.containers.live_stack import LiveStack
-    from sim.backends.containers.stack import DocumentedStack
+    from sim.documented.containers.stack import DocumentedStack
+    from sim.stacks.live_stack import LiveStack
     from sim.support.wording import Say
     from sim.topology.plan.model import Plan, ServerKind
 
@@ -115,7 +115,7 @@ class Platform:
 
     def service(self, name: str) -> Service:
         """By its key (``orders``) or its deployment's name. Raises BadInput when this stack lacks what it uses."""
-        from sim.servers.planning.connections import service_variables
+        from sim.documented.servers.planning.connections import service_variables
         from sim.topology.plan.resolver import server_called
         from sim.topology.programs import programs
 
@@ -195,7 +195,7 @@ class Platform:
     @functools.cached_property
     def _whole_plan(self) -> Plan:
         """With the services that this stack leaves to the user."""
-        from sim.backends.preparing import StackOptions, planner
+        from sim.documented.backends.preparing import StackOptions, planner
         from sim.topology.load import TopologyFile
 
         wanted = StackOptions(environment=self._stack.plan.environment, one_broker_node=self._has_one_node)
@@ -206,7 +206,7 @@ class Platform:
         return len(self._stack.plan.of_kind("rabbitmq")) == 1
 
     def _operator(self, kind: ServerKind) -> Mapping[str, str]:
-        from sim.servers.planning.connections import server_variables
+        from sim.documented.servers.planning.connections import server_variables
 
         found = self._stack.plan.of_kind(kind)
         if not found:

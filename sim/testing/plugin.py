@@ -100,8 +100,11 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
     for caveat in dict.fromkeys(caveats):
         terminalreporter.write_line(f"sim: {caveat}", yellow=True)
     if stack := terminalreporter.config.getoption("--sim-stack"):
-        from sim.backends.containers.data import freshness  # noqa: PLC0415 - see above
-        from sim.backends.containers.saved import checkpoints, cluster_state  # noqa: PLC0415 - see above
+        from sim.stacks.saved import (  # noqa: PLC0415 - see above
+            checkpoints,
+            cluster_state,
+            freshness,
+        )
 
         if stack not in cluster_state.remembered():
             return

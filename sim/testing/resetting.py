@@ -11,16 +11,15 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from functools import partial
 
-from sim.backends.containers.data import freshness
-from sim.backends.containers.data.configured import ConfiguredServer
-from sim.backends.containers.lifecycle import record_baseline
-from sim.backends.containers.live_stack import LiveStack
-from sim.backends.containers.resuming import has_stopped_parts, resume
-from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import DocumentedStack
-from sim.backends.containers.startup import NoProgress
+from sim.documented.containers.data.configured import ConfiguredServer
+from sim.documented.containers.lifecycle import record_baseline
+from sim.documented.containers.resuming import has_stopped_parts, resume
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.containers.startup import NoProgress
 from sim.errors import Refused, RigError, SimError, Unreachable
 from sim.servers.data_parts import Part, RecordedContents
+from sim.stacks.live_stack import LiveStack
+from sim.stacks.saved import active_faults, freshness
 from sim.support.waiting import poll
 
 _THREADS = 6

@@ -8,7 +8,7 @@ from sim.errors import Unreachable
 from sim.support.redaction import GATE
 
 if TYPE_CHECKING:
-    from sim.backends.containers.live_stack import LiveStack
+    from sim.stacks.live_stack import LiveStack
 
 MOST_LINES = 30
 _LINE_CHARACTERS = 400

@@ -20,11 +20,11 @@ from typing import TYPE_CHECKING, TextIO
 
 from sim.clock import SystemClock
 from sim.errors import RigError
+from sim.support.locks import lock, try_lock
 from sim.support.state_folder import state_root
 from sim.support.waiting import poll
 from sim.testing import QUICK
 from sim.testing.keeper import KEEPER, REQUEST, RESULT, USERS, Request, save
-from sim.testing.locks import lock, try_lock
 
 if TYPE_CHECKING:
     from sim.testing.platform import Platform
@@ -80,7 +80,7 @@ class SharedStack:
                 self.platform.faults.heal_all()
 
     def needs_migration(self, baseline: str) -> bool:
-        from sim.backends.containers.data.freshness import is_recorded  # noqa: PLC0415 - see above
+        from sim.stacks.saved.freshness import is_recorded  # noqa: PLC0415 - see above
 
         return bool(baseline) and not is_recorded(self.platform.name, baseline)
 
@@ -174,7 +174,7 @@ def _remove_abandoned_stack(folder: Path) -> None:
     """Remove the stack of a keeper that died. A reboot also ends the watchdog, which would do that."""
     with suppress(OSError, ValueError, KeyError, RigError):  # there is none, or its watchdog is at work
         stack_id = json.loads((folder / RESULT).read_text())["stack"]
-        from sim.backends.containers.sweeping import remove_owned  # noqa: PLC0415 - see above
+        from sim.stacks.sweeping import remove_owned  # noqa: PLC0415 - see above
 
         remove_owned(stack_id)
 
@@ -191,7 +191,7 @@ def _start_keeper(folder: Path) -> None:
             cwd="/",
             env={**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, (_HERE, os.environ.get("PYTHONPATH"))))},
         )
-    import_module("sim.backends.containers.stack")
+    import_module("sim.documented.containers.stack")
     import_module("sim.testing.resetting")
     poll(
         lambda: (folder / RESULT).exists() or process.poll() is not None,

@@ -7,9 +7,9 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.saved import cluster_state
-from sim.backends.preparing import StackOptions, check_names, prepare
+from sim.documented.backends.preparing import StackOptions, check_names, prepare
+from sim.engine.connection import connect
+from sim.stacks.saved import cluster_state
 from sim.support.wording import Say
 from sim.testing.platform import Platform
 from sim.topology.load import read_topology_file
@@ -36,8 +36,8 @@ def started(
     )
     document = read_topology_file(path)
     planned = check_names(document, wanted)
-    from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415 - a wrong name needs no driver
-    from sim.backends.containers.startup import NoProgress  # noqa: PLC0415
+    from sim.documented.containers.lifecycle import start_stack  # noqa: PLC0415 - a wrong name needs no driver
+    from sim.documented.containers.startup import NoProgress  # noqa: PLC0415
 
     client = connect()
     order = prepare(client, document, wanted, say, planned)
@@ -55,6 +55,6 @@ def open_platform(stack_id: str) -> Platform:
         from sim.testing.manifests import ManifestPlatform  # noqa: PLC0415 - slow to load
 
         return ManifestPlatform(stack_id)
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415 - a wrong name needs no driver
+    from sim.documented.containers.stack import open_stack  # noqa: PLC0415 - a wrong name needs no driver
 
     return Platform(open_stack(connect(), stack_id))

@@ -1,1 +1,1 @@
-"""The platform as data: the topology file, the plan's types, network policies, boards and autoscaling."""
+"""The file that describes a platform, and the types of a plan. ``ecommerce.yaml`` is the documented platform."""

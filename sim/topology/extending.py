@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at, entries
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at, entries
 
 EXTENDS = "extends"
 PROMISES = "promises"

@@ -6,7 +6,7 @@ from typing import Annotated
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field
 
-from sim.topology.quantities import parse_cpu_cores, parse_duration_s, parse_memory_bytes
+from sim.support.quantities import parse_cpu_cores, parse_duration_s, parse_memory_bytes
 
 MemoryBytes = Annotated[int, BeforeValidator(parse_memory_bytes)]
 CpuCores = Annotated[float, BeforeValidator(parse_cpu_cores)]

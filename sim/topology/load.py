@@ -11,12 +11,12 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.support.decoding import UndecodableError, decode_text
+from sim.support.marked_yaml import MarkedDocument, Plain, plain_yaml, read_marked
+from sim.support.plain import at, entries
+from sim.support.problems import Mark, Problem, refuse, spell_path
 from sim.topology.extending import BASES, EXTENDS, PROMISES, extended, merged
-from sim.topology.marked_yaml import MarkedDocument, Plain, plain_yaml, read_marked
 from sim.topology.model import Topology
-from sim.topology.plain import at, entries
 from sim.topology.programs import GATEWAY_KEY, programs
-from sim.topology.validation.problems import Mark, Problem, refuse, spell_path
 from sim.topology.validation.references import reference_findings
 from sim.topology.validation.remarks import remarks
 from sim.topology.validation.shape import fit_model

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from sim.errors import BadInput
+from sim.support.problems import suggest
 from sim.topology.model import Cache, EnvironmentName, Topology
-from sim.topology.validation.problems import suggest
 
 
 def database_server_names(topology: Topology) -> tuple[str, ...]:

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
+from sim.support.problems import Path, shown
 from sim.topology.model import Topology
 from sim.topology.validation.findings import Finding
-from sim.topology.validation.problems import Path, shown
 
 _REFERENCE = re.compile(
     r"(?:[A-Za-z0-9.-]+(?::[0-9]+)?/)?[a-z0-9]+(?:[._/-]+[a-z0-9]+)*"

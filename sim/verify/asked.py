@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from sim.backends.kubernetes.drilled import is_stand_in
+from sim.cluster.drilled import is_stand_in
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.units.finding import Unit
 from sim.result import Place, Step
+from sim.support.object_id import ObjectId
 from sim.support.redaction import GATE
 from sim.support.settings.objectives import ANY, keys_for
 from sim.support.wording import counted
-from sim.topology.object_id import ObjectId
 from sim.verdict import EntryKind
 from sim.verify.checks.entries import Asked, objective_handle
 from sim.verify.checks.judge import LIVE_STEPS

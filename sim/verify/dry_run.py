@@ -6,18 +6,18 @@ import threading
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from sim.backends.effects import Effect
-from sim.backends.kubernetes.api import Context, KubernetesApi
-from sim.backends.kubernetes.cache import Cache
-from sim.backends.kubernetes.drilled import Activity, is_stand_in
-from sim.backends.kubernetes.probing.prober import full_name
-from sim.backends.kubernetes.shared.cluster import Remit
-from sim.backends.kubernetes.shared.preview import own_objects
+from sim.cluster.api import Context, KubernetesApi
+from sim.cluster.cache import Cache
+from sim.cluster.drilled import Activity, is_stand_in
+from sim.cluster.probing.prober import full_name
+from sim.cluster.shared.cluster import Remit
+from sim.cluster.shared.preview import own_objects
 from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.result import Step
-from sim.topology.object_id import ObjectId
+from sim.stacks.effects import Effect
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.existing_workloads import find_workloads, secrets_of
 from sim.verify.cluster.pod_sources import config_maps_of
 from sim.verify.cluster.view import View

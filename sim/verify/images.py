@@ -8,22 +8,22 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from sim.backends.images.reference import REFERENCE, repository_of, short_reference
-from sim.backends.kubernetes.drilled import is_stand_in
-from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE
+from sim.cluster.drilled import is_stand_in
+from sim.cluster.shared.limits import LOCUST_IMAGE
+from sim.engine.images.reference import REFERENCE, repository_of, short_reference
 from sim.errors import BadInput
+from sim.manifests.compose.part import Part
+from sim.manifests.compose.reading import compose_files, read_compose
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
-from sim.manifests.first_topology.compose import compose_files, read_compose
-from sim.manifests.first_topology.part import Part
 from sim.manifests.read.placeholders import MADE_UP
 from sim.manifests.read.repository import Repository
 from sim.servers.discovered.container import Container, parse_image
 from sim.servers.stores import STORES
+from sim.support.problems import near, suggest
 from sim.support.settings.image_build import Build
 from sim.support.settings.syncs import Sync
-from sim.topology.validation.problems import near, suggest
 
 _SERVERS = frozenset(name for store in STORES.values() for name in store.images)
 _PUBLISHERS = _SERVERS | {"bitnami", "bitnamilegacy", "apache", "confluentinc", "timescale", "eqalpha"}

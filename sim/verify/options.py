@@ -7,27 +7,21 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from sim.backends.kubernetes.drilled import (
-    IN_NEW_NAMESPACES,
-    ON_EXISTING_WORKLOADS,
-    ON_OWN_CLUSTER,
-    Activity,
-    Capabilities,
-)
+from sim.cluster.drilled import IN_NEW_NAMESPACES, ON_EXISTING_WORKLOADS, ON_OWN_CLUSTER, Activity, Capabilities
+from sim.support.object_id import ObjectId
 from sim.support.settings.journeys import Journey
 from sim.support.settings.load_settings import LoadSettings
 from sim.support.settings.objectives import Objective
 from sim.support.settings.project import Project
 from sim.support.settings.supply_settings import SupplySettings
 from sim.support.shard_choice import ShardChoice
-from sim.topology.object_id import ObjectId
 from sim.verify.events.operations import CRON_JOBS
 from sim.verify.images import ImageOptions
 
 if TYPE_CHECKING:
-    from sim.backends.kubernetes.ephemeral.site import Site
-    from sim.backends.kubernetes.shared.cluster import Remit
-    from sim.backends.kubernetes.shared.consent import Consent
+    from sim.cluster.ephemeral.site import Site
+    from sim.cluster.shared.cluster import Remit
+    from sim.cluster.shared.consent import Consent
     from sim.manifests.target.model import Target
     from sim.manifests.units.finding import Unit
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,13 +24,13 @@ from sim.manifests.read.paths import read_paths
 from sim.manifests.read.streams import STANDARD_INPUT, is_pipe, read_pipe
 from sim.manifests.units.finding import Unit, chosen, find_units
 from sim.manifests.units.named import Named
+from sim.support.problems import suggest
 from sim.support.programs import program_path
 from sim.support.redaction import GATE
 from sim.support.settings.deployments import NamedDeployment
 from sim.support.settings.project import Project, read_project
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import chosen_environment
-from sim.topology.validation.problems import suggest
 
 _SCRATCH = "sim-verify-"
 

@@ -7,7 +7,7 @@ import shlex
 import sys
 from pathlib import Path
 
-from sim.backends.containers.engine import connect
+from sim.engine.connection import connect
 from tests.bench import (
     backing_up,
     between_tests,

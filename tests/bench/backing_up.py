@@ -10,9 +10,9 @@ from pathlib import Path
 import docker
 from sim.scenarios.platform.shoppers import enrol
 
-from sim.actions.faults.by_hand import context_on
-from sim.backends.containers.stack import open_stack
 from sim.checks.statistics.percentiles import percentile
+from sim.documented.containers.stack import open_stack
+from sim.faults.by_hand import context_on
 from sim.topology.load import load_topology
 from tests.bench.http_load import Sample, Target, http_latencies
 from tests.bench.measuring import STACK, Figure, keep, sim, timed

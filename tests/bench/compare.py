@@ -18,15 +18,15 @@ from pathlib import Path
 import docker
 from sim.scenarios.throughput.requests import requests_of
 
-from sim.backends.containers import labels
-from sim.backends.containers.development.builds import renew, with_plan
-from sim.backends.containers.stack import DocumentedStack, open_stack
-from sim.checks.comparison.judgement import USUAL_REPEATS, compare
-from sim.checks.comparison.model import Call, Comparison, Question
-from sim.checks.comparison.runs import read_build
 from sim.clock import SystemClock
-from sim.run.execution import Run
-from sim.run.interleaved_runs import AFTER, BEFORE, BuildUnderTest, run_interleaved
+from sim.documented.comparison.judgement import USUAL_REPEATS, compare
+from sim.documented.comparison.model import Call, Comparison, Question
+from sim.documented.comparison.runs import read_build
+from sim.documented.containers.builds import renew, with_plan
+from sim.documented.containers.stack import DocumentedStack, open_stack
+from sim.documented.run.execution import Run
+from sim.documented.run.interleaved_runs import AFTER, BEFORE, BuildUnderTest, run_interleaved
+from sim.engine import labels
 from sim.topology.load import TopologyFile, parse_topology
 from tests.bench.measuring import STACK, Figure, keep, sim
 

@@ -17,7 +17,7 @@ import aio_pika
 import docker
 import uvloop
 
-from sim.backends.containers.stack import open_stack
+from sim.documented.containers.stack import open_stack
 from sim.services.framework.broker.amqp import Channel, Properties, connect
 from sim.services.framework.settings import BrokerSettings
 from tests.bench.gateway import _process_cpu_s

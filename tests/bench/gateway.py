@@ -23,7 +23,7 @@ from pathlib import Path
 
 import docker
 
-from sim.backends.containers.stack import DocumentedStack, open_stack
+from sim.documented.containers.stack import DocumentedStack, open_stack
 from sim.servers.rabbitmq.administration.management import Management
 from sim.servers.rabbitmq.names import server_name
 from tests.bench.http_load import Target, http_rate

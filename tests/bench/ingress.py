@@ -14,9 +14,9 @@ from typing import Final
 
 import docker
 
-from sim.backends.containers.stack import DocumentedStack, open_stack
-from sim.backends.preparing import complete_plan
 from sim.checks.statistics.percentiles import percentile
+from sim.documented.backends.preparing import complete_plan
+from sim.documented.containers.stack import DocumentedStack, open_stack
 from sim.servers.traefik.certificate import authority_of
 from sim.topology.load import read_topology_file
 from tests.bench.http_load import Ingress, Target, http_latencies, http_rate

@@ -17,7 +17,7 @@ _JUDGE = """
 import json, resource, sys, time
 from pathlib import Path
 from sim.scenarios import SCENARIOS
-from sim.checks.judging import judge_history
+from sim.documented.checks.judging import judge_history
 from sim.topology.load import load_topology
 scenario, topology = SCENARIOS[sys.argv[1]], load_topology()
 began_s = time.process_time()

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import docker
 
-from sim.actions.load.publishing import PublishSpec, pipelining
-from sim.backends.containers.stack import DocumentedStack, open_stack
 from sim.clock import SystemClock
+from sim.documented.containers.stack import DocumentedStack, open_stack
+from sim.documented.load.publishing import PublishSpec, pipelining
 from sim.history import History, Outcome
 from sim.scenario import ScenarioContext
 from sim.topology.load import parse_topology

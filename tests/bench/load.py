@@ -14,12 +14,12 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
-from sim.actions.load.child_process import raise_priority
-from sim.actions.load.open_loop import Segment
-from sim.actions.load.people import Catalogue, People
-from sim.actions.load.samples import LoadReport
-from sim.actions.load.shop_engine import LoadSpec, locust_shop
 from sim.clock import SystemClock
+from sim.documented.load.people import Catalogue, People
+from sim.documented.load.shop_engine import LoadSpec, locust_shop
+from sim.load.child_process import raise_priority
+from sim.load.open_loop import Segment
+from sim.load.samples import LoadReport
 from tests.bench.http_load import Target, http_latencies
 from tests.bench.measuring import Figure, keep
 from tests.bench.peers.fast_http import answering

@@ -17,7 +17,7 @@ from typing import Any
 
 import docker
 
-from sim.backends.containers import labels
+from sim.engine import labels
 
 STACK = "bench"
 

@@ -11,11 +11,11 @@ from typing import Any
 import docker
 from sim.scenarios.isolation.checks.edge_selections import UNDOCUMENTED_PORT, every_edge, node_edges
 
-from sim.backends.containers.stack import DocumentedStack, open_stack
-from sim.backends.probing.model import Listener, Question, Reach
-from sim.backends.probing.network import PodNetwork
+from sim.documented.containers.stack import DocumentedStack, open_stack
+from sim.policies.objects import Pod, Protocol
+from sim.stacks.probing.model import Listener, Question, Reach
+from sim.stacks.probing.network import PodNetwork
 from sim.topology.load import parse_topology
-from sim.topology.policy.objects import Pod, Protocol
 from tests.bench.http_load import Target, http_latencies
 from tests.bench.measuring import STACK, Figure, keep, sim
 

@@ -19,7 +19,7 @@ from testcontainers.core.container import DockerContainer
 from testcontainers.core.wait_strategies import LogMessageWaitStrategy
 
 import sim
-from sim.backends.preparing import StackOptions, images_for
+from sim.documented.backends.preparing import StackOptions, images_for
 from sim.testing.platform import Platform
 from sim.topology.load import read_topology_file
 from sim.topology.resolved_image import ResolvedImage

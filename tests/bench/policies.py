@@ -10,19 +10,19 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from sim.backends.preparing import StackOptions, planner
-from sim.manifests.render.documented import documented_images
+from sim.documented.backends.preparing import StackOptions, planner
+from sim.documented.render.documented import documented_images
+from sim.policies.matching import resolve
+from sim.policies.nftables import render_ruleset
+from sim.policies.objects import Cluster, Protocol
+from sim.policies.table import asked_ports, expected_table
+from sim.policies.verdict import oracle_of
 from sim.topology.load import read_topology_file
 from sim.topology.plan.cluster import cluster_of
-from sim.topology.policy.matching import resolve
-from sim.topology.policy.nftables import render_ruleset
-from sim.topology.policy.objects import Cluster, Protocol
-from sim.topology.policy.table import asked_ports, expected_table
-from sim.topology.policy.verdict import oracle_of
 from tests.bench.measuring import Figure, keep
+from tests.unit.manifests.policies.properties_helpers import cluster_of as cluster_of_manifests
 from tests.unit.samples.policies.policy_naive import Connection, NaiveCluster
 from tests.unit.samples.policies.policy_random import ASKED, NODE, OUTSIDE, RandomCluster, random_cluster
-from tests.unit.topology.policy.properties_helpers import cluster_of as cluster_of_manifests
 
 _SETS = 50
 _CHOICES_BYTES = 128

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import docker
 
-from sim.actions.backup.backing_up import back_up
-from sim.actions.backup.catalogue import read_catalogue
-from sim.actions.backup.keys import new_key
-from sim.actions.backup.places import FolderPlace
-from sim.actions.backup.restoring import restore, verify
-from sim.backends.containers.stack import open_stack
 from sim.clock import SystemClock
+from sim.documented.backup.backing_up import back_up
+from sim.documented.backup.catalogue import read_catalogue
+from sim.documented.backup.keys import new_key
+from sim.documented.backup.places import FolderPlace
+from sim.documented.backup.restoring import restore, verify
+from sim.documented.containers.stack import open_stack
 from tests.bench.measuring import STACK, Figure, keep, sim, timed
 
 SERVER = "orders-service-mysql"

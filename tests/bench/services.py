@@ -11,8 +11,8 @@ from typing import Any
 
 import docker
 
-from sim.backends.containers.labels import container_name
-from sim.backends.containers.stack import DocumentedStack, open_stack
+from sim.documented.containers.stack import DocumentedStack, open_stack
+from sim.engine.labels import container_name
 from tests.bench.http_load import Target, http_latencies, http_rate
 from tests.bench.measuring import STACK, Figure, keep, sim, usages
 from tests.bench.peers.bare_amqp import Broker, bare_rate, declare_echo, echoing

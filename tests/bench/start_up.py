@@ -8,7 +8,7 @@ from pathlib import Path
 
 import docker
 
-from sim.backends.preparing import StackOptions, images_for, planner
+from sim.documented.backends.preparing import StackOptions, images_for, planner
 from sim.topology.load import read_topology_file
 from tests.bench.measuring import STACK, Figure, keep, sim, timed, usages
 from tests.compose_project import ComposeProject, compose_runner, write_project

@@ -16,8 +16,8 @@ from typing import Final
 
 import docker
 
-from sim.backends.containers.stack import DocumentedStack, open_stack
-from sim.servers.kinds import KINDS
+from sim.documented.containers.stack import DocumentedStack, open_stack
+from sim.documented.servers.kinds import KINDS
 from sim.support.waiting import wait_until
 from tests.bench.http_load import Target, http_rate
 from tests.bench.measuring import STACK, Figure, keep, sim

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.kubernetes.lifecycle import open_cluster
-from sim.backends.kubernetes.running import RunningCluster
+from sim.cluster.lifecycle import open_cluster
+from sim.cluster.running import RunningCluster
 from tests.docker.loose import owned
 from tests.docker.shared_cluster import NAME, kept_cluster
 from tests.integration.plugin import (

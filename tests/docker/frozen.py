@@ -10,8 +10,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from sim.backends.containers.stack import DocumentedStack
 from sim.clock import SystemClock
+from sim.documented.containers.stack import DocumentedStack
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 

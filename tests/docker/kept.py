@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.stack import DocumentedStack, open_stack
+from sim.documented.containers.stack import DocumentedStack, open_stack
+from sim.engine.connection import connect
 
 SIM = (sys.executable, "-m", "sim")
 _UP_TIMEOUT_S = 600

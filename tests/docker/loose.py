@@ -7,11 +7,11 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from functools import cache
 
-from sim.backends.containers import labels
-from sim.backends.containers.engine import connect
-from sim.backends.containers.saved import state
-from sim.backends.containers.sweeping import sweep
-from sim.backends.containers.watchdog import start_watchdog
+from sim.engine import labels
+from sim.engine.connection import connect
+from sim.stacks.saved import state
+from sim.stacks.sweeping import sweep
+from sim.stacks.watchdog import start_watchdog
 
 _STACK = f"test-{secrets.token_hex(3)}"
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from sim.servers.listening import NO_GREETING
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S

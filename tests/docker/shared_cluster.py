@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.kubernetes.control_plane.prerequisites import cluster_images, why_no_nodes
+from sim.cluster.control_plane.prerequisites import cluster_images, why_no_nodes
+from sim.engine.connection import connect
 from tests.docker.kept import SIM, removed_afterwards
 
 NAME = f"cluster-test-{secrets.token_hex(3)}"

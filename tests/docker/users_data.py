@@ -26,7 +26,7 @@ import minio.error
 import redis
 import urllib3
 
-from sim.backends.kubernetes.probing.own_pods import is_own
+from sim.cluster.probing.own_pods import is_own
 
 BUCKET, QUEUE, IDLE_QUEUE = "invoices", "invoices.waiting", "invoices.idle"
 _ROWS = 50

@@ -8,12 +8,12 @@ from dataclasses import dataclass, field, replace
 
 from sim.scenarios.conformance.table import SCENARIOS
 
-from sim.checks.judging import judge
+from sim.documented.checks.judging import judge
+from sim.documented.record import ScenarioResult
+from sim.documented.run.scenario_runner import ScenarioRunner
+from sim.documented.servers.planning.pods import build_plan
 from sim.history import History, Observation
-from sim.record import ScenarioResult
-from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
-from sim.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan

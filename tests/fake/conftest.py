@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.control import PARTS, without
-from sim.run.needed_servers import NeededServers
-from sim.run.scenario_runner import ScenarioRunner
+from sim.documented.run.needed_servers import NeededServers
+from sim.documented.run.scenario_runner import ScenarioRunner
 from sim.scenario import Scenario, ScenarioContext
 from sim.scenarios import SCENARIOS
+from sim.stacks.control import PARTS, without
 
 _FOLDER = Path(__file__).parent
 

@@ -6,13 +6,13 @@ import functools
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
-from sim.checks.judging import judge
 from sim.clock import SteppedClock
+from sim.documented.checks.judging import judge
+from sim.documented.record import ScenarioResult
+from sim.documented.run.scenario_runner import ScenarioRunner
+from sim.documented.servers.planning.pods import build_plan
 from sim.history import History, Observation
-from sim.record import ScenarioResult
-from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
-from sim.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan, ServerKind

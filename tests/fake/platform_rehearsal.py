@@ -6,14 +6,14 @@ import functools
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 
-from sim.checks.judging import judge
 from sim.clock import Clock, SteppedClock
+from sim.documented.checks.judging import judge
+from sim.documented.record import ScenarioResult
+from sim.documented.run.scenario_runner import ScenarioRunner
+from sim.documented.servers.kinds import KINDS
+from sim.documented.servers.planning.pods import build_plan
 from sim.history import History, Observation
-from sim.record import ScenarioResult
-from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
-from sim.servers.kinds import KINDS
-from sim.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import Plan

@@ -11,9 +11,9 @@ from sim.scenarios.as_written.checks.damage import Demonstration, Form
 from sim.scenarios.corrections import DEPENDENTS
 
 from sim.checks import operations as ops
-from sim.checks.closing import verdict_of
-from sim.checks.corrections import must_change
-from sim.checks.judging import judge
+from sim.documented.checks.closing import verdict_of
+from sim.documented.checks.corrections import must_change
+from sim.documented.checks.judging import judge
 from sim.history import Observation, Outcome
 from sim.scenario import Capability, Evidence
 from sim.scenarios import SCENARIOS

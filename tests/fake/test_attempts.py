@@ -9,13 +9,13 @@ import pytest
 from sim.scenarios.kubernetes.checks.controls import note_control
 
 from sim.checks import operations as ops
-from sim.checks.facts import Fact, ask, equals, until
 from sim.checks.findings import Findings
+from sim.documented.checks.facts import Fact, ask, equals, until
+from sim.documented.record import ScenarioResult
+from sim.documented.run.live_verdict import LiveVerdict
+from sim.documented.run.scenario_runner import ScenarioRunner
+from sim.documented.run.session import Session
 from sim.history import Outcome, only
-from sim.record import ScenarioResult
-from sim.run.live_verdict import LiveVerdict
-from sim.run.scenario_runner import ScenarioRunner
-from sim.run.session import Session
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.scenarios import SCENARIOS
 from sim.support.contention import Contention, Period

@@ -9,12 +9,14 @@ import pytest
 from sim.scenarios.throughput.capacity_model import capacity_model
 from sim.scenarios.throughput.knee import Ladder
 
-from sim.backends.containers import engine, inventory, stack
-from sim.backends.containers.host_facts import Host
-from sim.backends.containers.saved.calibrations import latest_calibration
-from sim.checks.capacity.calibration import read_calibration
 from sim.cli.performance import calibrating
 from sim.clock import SteppedClock
+from sim.documented.capacity.calibration import read_calibration
+from sim.documented.capacity.saved_calibrations import latest_calibration
+from sim.documented.containers import stack
+from sim.engine import connection as engine
+from sim.engine.host_facts import Host
+from sim.stacks import inventory
 from sim.topology.load import topology_text
 from tests.fake.platform_rehearsal import plan, topology
 from tests.memory.platform import FakePlatform

@@ -9,15 +9,15 @@ from sim.scenarios.throughput.capacity_model import capacity_model
 from sim.scenarios.throughput.knee import Ladder
 
 from sim.checks import operations as ops
-from sim.checks.judging import judge
 from sim.clock import SteppedClock
+from sim.documented.checks.judging import judge
+from sim.documented.record import ScenarioResult
+from sim.documented.run.scenario_runner import ScenarioRunner
+from sim.documented.run.selection import applicable, select
+from sim.documented.servers.planning.pods import build_plan
 from sim.history import History, only
-from sim.record import ScenarioResult
-from sim.run.scenario_runner import ScenarioRunner
-from sim.run.selection import applicable, select
 from sim.scenario import Evidence, Scenario
 from sim.scenarios import scenarios_for
-from sim.servers.planning.pods import build_plan
 from sim.topology.model import Topology
 from sim.verdict import Status
 from tests.changed_services import changed_topology

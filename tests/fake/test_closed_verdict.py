@@ -15,11 +15,11 @@ from sim.cli.docs import docs
 from sim.cli.runs.drill import drill
 from sim.cli.runs.judge import judge
 from sim.cli.runs.run import run
+from sim.documented.record import Record, read_record
+from sim.documented.report.answers import answers
+from sim.documented.run.expectation import Accepted, broken_promises
 from sim.errors import BadInput
 from sim.not_checked import NotChecked
-from sim.record import Record, read_record
-from sim.report.run.answers import answers
-from sim.run.expectation import Accepted, broken_promises
 from sim.topology.load import parse_topology, topology_text
 
 _QUICK = "conformance/cache-port"

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
+from sim.documented.record import ScenarioResult
 from sim.history import Outcome
-from sim.record import ScenarioResult
 from sim.verdict import Fidelity, Status
 from tests.fake.conformance_rehearsal import BY_NAME, NAMES, FakePlatformRun, with_image
 from tests.fake.sabotages.conformance_sabotages import SABOTAGES

@@ -9,8 +9,8 @@ from dataclasses import replace
 import pytest
 from sim.scenarios.edge.table import SCENARIOS
 
+from sim.documented.servers.traefik.answers import NOBODY
 from sim.history import Outcome
-from sim.servers.traefik.answers import NOBODY
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, Sabotage
 from tests.memory.platform import FakePlatform

@@ -13,18 +13,18 @@ import pytest
 from sim.scenarios.isolation.mutants_mysql import is_held
 from sim.scenarios.isolation.mutations import MUTATIONS
 
-from sim.backends.effects import Effect, Safeguard, Stopped
-from sim.backends.interface import FoundStack
-from sim.backends.kubernetes.shared.backend import NamedContext
-from sim.backends.kubernetes.shared.capabilities import LACKS
-from sim.backends.kubernetes.shared.limits import Limits
-from sim.backends.preparing import StackOptions
 from sim.checks.operations import MUTANT
-from sim.run.placement import assign, places_for
+from sim.cluster.shared.limits import Limits
+from sim.documented.backends.interface import FoundStack
+from sim.documented.backends.preparing import StackOptions
+from sim.documented.kubernetes.shared.backend import NamedContext
+from sim.documented.kubernetes.shared.capabilities import LACKS
+from sim.documented.run.placement import assign, places_for
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS
 from sim.servers.object_store.policies import allowing
 from sim.servers.rabbitmq.permission_probes import Patterns
+from sim.stacks.effects import Effect, Safeguard, Stopped
 from sim.topology.load import read_topology_file
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import run

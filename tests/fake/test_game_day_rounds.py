@@ -15,14 +15,14 @@ from sim.scenarios.failover.game_days.game_day_clusters import CLUSTER_KINDS
 from sim.scenarios.failover.game_days.game_day_round import Targets
 from sim.scenarios.recovery.cluster_drill import wait_until_complete
 
-from sim.actions.faults.by_hand import context_on
-from sim.backends.preparing import StackOptions
 from sim.checks import operations as ops
 from sim.cli.runs.run_view import RunView
 from sim.clock import SteppedClock
+from sim.documented.backends.preparing import StackOptions
+from sim.documented.run.scenario_runner import ScenarioRunner
 from sim.errors import RigError
+from sim.faults.by_hand import context_on
 from sim.history import History, Observation, only, read_history
-from sim.run.scenario_runner import ScenarioRunner
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import judged, topology
 from tests.fake.platform_rehearsal import has_orders

@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 from sim.scenarios.limits.table import SCENARIOS
 
-from sim.checks.closing import counts
 from sim.checks.operations import LIMITED
+from sim.documented.checks.closing import counts
 from sim.errors import RigError
 from sim.history import Observation
 from sim.scenario import OneOffResult

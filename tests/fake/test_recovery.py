@@ -12,10 +12,10 @@ from sim.scenarios.failover.durability import StorageServer, take_inventory
 from sim.scenarios.recovery import cluster_drill
 from sim.scenarios.recovery.table import SCENARIOS
 
-from sim.actions.load import writing
 from sim.checks.operations import BACKUP, INTENT, MIGRATION, SURVIVORS_INVENTORY
 from sim.errors import Unreachable
 from sim.history import only
+from sim.load import writing
 from sim.scenario import ScenarioContext
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run

@@ -12,11 +12,11 @@ from typing import Any
 import pytest
 from sim.scenarios.secrets.table import SCENARIOS
 
-from sim.backends.undo import apply_all
 from sim.checks import operations as ops
+from sim.documented.servers.restoring import rotator_of
 from sim.errors import RigError
 from sim.history import Observation, Outcome
-from sim.servers.restoring import rotator_of
+from sim.stacks.undo import apply_all
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, Sabotage, judged, run
 from tests.memory.platform import FakePlatform

@@ -13,9 +13,9 @@ from sim.scenarios.throughput.broker_loss import broker_loss
 from sim.scenarios.throughput.capacity_model import capacity_model
 from sim.scenarios.throughput.knee import Ladder, knee
 
-from sim.checks.judging import judge
 from sim.checks.operations import ORDER_COUNT
-from sim.run.scenario_runner import ScenarioRunner
+from sim.documented.checks.judging import judge
+from sim.documented.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun, has_orders, topology

@@ -19,8 +19,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from sim.backends.images.recipe import large_temporary_folder, short_key
 from sim.clock import SystemClock
+from sim.engine.images.recipe import large_temporary_folder, short_key
 from sim.support.conda_forge import cache_folder
 from sim.support.waiting import poll
 from tests.docker.hosts.debian_packages import bootstrap, install, must

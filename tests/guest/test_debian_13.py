@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.archive import ArchivedImage, export_images
-from sim.backends.images.ensure import ensure_images
-from sim.backends.kubernetes.control_plane.prerequisites import WITHOUT_METRICS
+from sim.cluster.control_plane.prerequisites import WITHOUT_METRICS
+from sim.engine.connection import connect
+from sim.engine.images.archive import ArchivedImage, export_images
+from sim.engine.images.ensure import ensure_images
 from sim.support.open_files import OPEN_FILES
 from tests.guest.debian_guest import FILES, OUTSIDER, Guest, debian_guest
 

@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from sim.backends.images.server_versions import chosen_versions
+from sim.engine.images.server_versions import chosen_versions
 
 PASSED, FAILED, SKIPPED = "passed", "failed", "skipped"
 UNCOMMITTED = "uncommitted"

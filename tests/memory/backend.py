@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
-from sim.backends.capabilities import Capability
-from sim.backends.interface import NO_CLUSTER, Backend, NewStack, ShowStartup, StackRequest
-from sim.backends.preparing import StackOptions, check_names
-from sim.backends.table import BACKENDS
 from sim.clock import Clock, ScaledClock, SteppedClock
+from sim.documented.backends.interface import NO_CLUSTER, Backend, NewStack, ShowStartup, StackRequest
+from sim.documented.backends.preparing import StackOptions, check_names
+from sim.documented.backends.table import BACKENDS
+from sim.stacks.capabilities import Capability
 from sim.support.wording import Say
 from sim.topology.load import TopologyFile
 from sim.topology.model import Topology

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
-from sim.backends.probing.calls import Called, Series, Target
 from sim.clock import Clock
 from sim.servers.protocols.http_protocol import HttpReply
+from sim.stacks.probing.calls import Called, Series, Target
 from tests.memory.servers.traefik.fake import FakeRequest
 
 Call = Callable[[str, Target, Sequence[Series]], tuple[tuple[Called, ...], ...]]
@@ -23,7 +23,7 @@ def unanswered(_address: str, _target: Target, series: Sequence[Series]) -> tupl
 
 @dataclass(frozen=True, slots=True)
 class FakeCallers:
-    """Does what :mod:`sim.backends.probing.calling` does, on a modelled clock."""
+    """Does what :mod:`sim.stacks.probing.calling` does, on a modelled clock."""
 
     clock: Clock
     answer: Callable[[FakeRequest], HttpReply]

@@ -8,18 +8,18 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import NoReturn
 
-from sim.backends.containers.container.state import Limits, OneOffResult, ServerState, Usage
-from sim.backends.containers.host_facts import HostLoad
-from sim.backends.control import ContainerManifest
-from sim.backends.undo import ActiveFault
+from sim.documented.servers.restoring import restore_access
+from sim.documented.topology.plan.draft import FIRST_FREE_HOST
+from sim.documented.topology.plan.replicas import pods_of, with_replicas
+from sim.engine.container.state import Limits, OneOffResult, ServerState, Usage
+from sim.engine.host_facts import HostLoad
 from sim.errors import RigError
+from sim.policies.objects import NetworkPolicy, Pod
 from sim.servers.protocol import Servers
-from sim.servers.restoring import restore_access
+from sim.stacks.control import ContainerManifest
+from sim.stacks.undo import ActiveFault
 from sim.topology.plan.cluster import cluster_of, cluster_on, with_pods
-from sim.topology.plan.draft import FIRST_FREE_HOST
 from sim.topology.plan.model import Plan, ServerSpec
-from sim.topology.plan.replicas import pods_of, with_replicas
-from sim.topology.policy.objects import NetworkPolicy, Pod
 from tests.memory.calls import Call, unanswered
 from tests.memory.network import FakePodNetwork, Flaws
 from tests.memory.power_loss import FakeDisks

@@ -6,14 +6,14 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from sim.backends.probing.calls import Called, Series, Target
-from sim.backends.probing.model import NO_GREETING, NODE, Answer, Edge, Listener, Question, Reach
 from sim.errors import RigError
+from sim.policies.counters import Counters, Tally
+from sim.policies.nftables import Established
+from sim.policies.objects import Cluster, Direction, Protocol, RuleRef, one_way
+from sim.policies.verdict import ConnectionResult, Oracle, oracle_of
+from sim.stacks.probing.calls import Called, Series, Target
+from sim.stacks.probing.model import NO_GREETING, NODE, Answer, Edge, Listener, Question, Reach
 from sim.topology.plan.cluster import DNS_POD
-from sim.topology.policy.counters import Counters, Tally
-from sim.topology.policy.nftables import Established
-from sim.topology.policy.objects import Cluster, Direction, Protocol, RuleRef, one_way
-from sim.topology.policy.verdict import ConnectionResult, Oracle, oracle_of
 from tests.memory.calls import Call, unanswered
 
 Distort = Callable[[Cluster], Cluster]

@@ -8,12 +8,12 @@ import string
 from collections.abc import Mapping
 from typing import Any
 
-from sim.actions.load.people import People
-from sim.backends.reset_report import Reset
 from sim.clock import Clock
+from sim.documented.load.people import People
+from sim.documented.servers.certificate_monitor.exporter import WINDOW_END
+from sim.documented.servers.kinds import KINDS
+from sim.documented.topology.plan.access import bucket_users
 from sim.errors import RigError, Unreachable
-from sim.servers.certificate_monitor.exporter import WINDOW_END
-from sim.servers.kinds import KINDS
 from sim.servers.protocol import CacheServer, ObjectStore, Servers, SqlServer
 from sim.servers.protocols.access_protocol import BrokerAccess, CacheAccess, SqlAccess, StoreAccess
 from sim.servers.protocols.dump_protocol import DumpClient
@@ -21,9 +21,9 @@ from sim.servers.protocols.http_protocol import SILENCE, HttpGateway, HttpReply,
 from sim.servers.protocols.ingress_protocol import IngressServer
 from sim.servers.protocols.messaging_protocol import BrokerCluster
 from sim.servers.protocols.monitoring_protocol import AlertServer, AlertSink, ExporterServer, MetricsServer
+from sim.stacks.reset_report import Reset
 from sim.support.redaction import GATE
 from sim.topology.model import Topology
-from sim.topology.plan.access import bucket_users
 from sim.topology.plan.model import Plan, ServerKind
 from tests.memory.calls import FakeCallers
 from tests.memory.control import FakeControl, zone

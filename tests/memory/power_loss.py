@@ -1,11 +1,11 @@
-"""A power loss in memory; see :class:`sim.backends.power_loss.VolatileDisks`."""
+"""A power loss in memory; see :class:`sim.stacks.power_loss.VolatileDisks`."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from sim.backends.power_loss import Canary
+from sim.stacks.power_loss import Canary
 from tests.memory.servers.processes import FakeProcesses
 
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from sim.backends.containers.host import describe_without_engine
-from sim.backends.containers.host_facts import Host
-from sim.backends.server_rows import ServerRow, StartupSpan
+from sim.engine.host import describe_without_engine
+from sim.engine.host_facts import Host
+from sim.stacks.server_rows import ServerRow, StartupSpan
 from sim.topology.plan.model import Plan, ServerSpec
 from tests.memory.servers.processes import FakeProcesses
 

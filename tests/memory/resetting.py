@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
-from sim.backends.reset_report import Reset, Restored
+from sim.stacks.reset_report import Reset, Restored
 from sim.topology.plan.model import Plan
 from tests.memory.servers.processes import FakeProcesses
 from tests.memory.servers.rabbitmq.fake.queues import FakeBroker

@@ -10,13 +10,13 @@ import random
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sim.actions.load.arrivals import Arrivals, Slot
-from sim.actions.load.open_loop import Segment
-from sim.actions.load.people import People, client_address
-from sim.actions.load.request import JourneyRequest
-from sim.actions.load.samples import ABANDONED, LoadReport, Sample, merge_reports, summarise
-from sim.actions.load.timed_actions import TimedAction, interleaved
 from sim.clock import Clock
+from sim.documented.load.arrivals import Arrivals, Slot
+from sim.documented.load.people import People, client_address
+from sim.load.open_loop import Segment
+from sim.load.request import JourneyRequest
+from sim.load.samples import ABANDONED, LoadReport, Sample, merge_reports, summarise
+from sim.load.timed_actions import TimedAction, interleaved
 from sim.servers.protocols.http_protocol import HttpGateway, HttpReply
 
 

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import click
 
+from sim.documented.record import RECORD_FILE, read_record
+from sim.documented.run.durations import MEASURED_FILE, Measured
 from sim.errors import BadInput
-from sim.record import RECORD_FILE, read_record
 from sim.report.folders import find_run
-from sim.run.durations import MEASURED_FILE, Measured
 from sim.scenarios import SCENARIOS
 from tests.recordings.archive import RECORDINGS, SUFFIX, read_archive, read_run, recorded_names, write_archive
 from tests.recordings.durations import measured_in, update_table

@@ -7,8 +7,8 @@ import tarfile
 from collections.abc import Mapping
 from pathlib import Path
 
-from sim.record import RECORD_FILE
-from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE
+from sim.documented.record import RECORD_FILE
+from sim.support.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.verify.report.formats.document import JSON_FILE
 from sim.verify.saved.folder import EVIDENCE_FILE
 

@@ -1,4 +1,4 @@
-"""Takes the scenarios' durations from the record of a real run, for ``sim/run/measured_durations.json``."""
+"""Takes the scenarios' durations from the record of a real run, for ``sim/documented/run/measured_durations.json``."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from itertools import pairwise
 from pathlib import Path
 
-from sim.record import KUBERNETES, Record, ScenarioResult
-from sim.run.durations import Measured, read_measured
+from sim.documented.record import KUBERNETES, Record, ScenarioResult
+from sim.documented.run.durations import Measured, read_measured
 from sim.scenarios import SCENARIOS
 from sim.verdict import Status
 

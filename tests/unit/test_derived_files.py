@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.preparing import StackOptions, planner
-from sim.manifests.render.compose import project_subnet, render_compose
-from sim.manifests.render.contract_page import render_contract
-from sim.manifests.render.documented import documented_images
+from sim.documented.backends.preparing import StackOptions, planner
+from sim.documented.render.compose import project_subnet, render_compose
+from sim.documented.render.contract_page import render_contract
+from sim.documented.render.documented import documented_images
 from sim.services.contract.environment import EVERY_SERVICE
 from sim.services.contract.events import EVENTS
 from sim.services.contract.queues import service_queues

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.images.server_versions import VARIABLE
+from sim.engine.images.server_versions import VARIABLE
 from tests.integration.durations import DEFAULT_START_S, DEFAULT_TEST_S, DURATIONS_FILE, update_durations
 from tests.integration.groups import SMOKE, LongTest
 from tests.integration.parts import split

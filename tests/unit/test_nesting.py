@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.data.snapshot_file import opened
 from sim.errors import BadInput
 from sim.history import read_history
-from sim.manifests.first_topology.compose import read_compose
+from sim.manifests.compose.reading import read_compose
 from sim.nesting import MAX_DEPTH, TOO_DEEP
+from sim.stacks.saved.snapshot_file import opened
 from sim.support.settings.project import read_project
 from sim.verify.report.formats.document import stored_steps
 from sim.verify.saved.folder import judge_folder

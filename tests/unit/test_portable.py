@@ -17,10 +17,10 @@ _IN_CONTAINERS = re.compile(r"/(on_host|in_pod|services)/|program\.py|packet_del
 _OF_LINUX = re.compile(r"^/(proc|sys)(/|$)")
 _EXCEPTIONS = {
     "sim/clock.py": "does without",
-    "sim/backends/containers/diagnosis/apparmor.py": "does without",
-    "sim/backends/containers/data/snapshot_file.py": "only with O_TMPFILE",
-    "sim/backends/containers/diagnosis/provision.py": "installs on Debian alone",
-    "sim/backends/kubernetes/platform/view.py": "a path in a pod",
+    "sim/engine/doctor/apparmor.py": "does without",
+    "sim/stacks/saved/snapshot_file.py": "only with O_TMPFILE",
+    "sim/engine/doctor/provision.py": "installs on Debian alone",
+    "sim/cluster/pods/view.py": "a path in a pod",
 }
 _GNU_ONLY = re.compile(
     r"\bsed -i |\bsed -z|\bsha256sum\b|\bnproc\b|\bhead -n -|"

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from sim.documented.record import ImageRow, Record, parse_record, read_record
 from sim.errors import BadInput
-from sim.record import ImageRow, Record, parse_record, read_record
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
 from tests.unit.samples.report_sample import sample_record, sample_topology

@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner
 
 from sim.cli.runs.judge import judge
-from sim.report.stored_files import HISTORY_FILE
+from sim.support.stored_files import HISTORY_FILE
 from sim.verify.drills.table import DRILLS
 from sim.verify.events.operations import UPGRADED
 from tests.recordings.__main__ import main

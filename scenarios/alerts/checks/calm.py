@@ -12,8 +12,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.alerted import FIRING, prometheus_names
 from sim.checks.findings import Findings
+from sim.documented.checks.alerted import FIRING, prometheus_names
 from sim.history import Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict

@@ -11,8 +11,8 @@ from enum import StrEnum
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.checks.known_contradiction import as_known_contradiction
 from sim.checks.ledger import named
+from sim.documented.checks.known_contradiction import as_known_contradiction
 from sim.history import Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.facts import Fact, Judge, at_least, every, running, shown
+from sim.documented.checks.facts import Fact, Judge, at_least, every, running, shown
 from sim.scenario import Evidence
 from sim.servers import exposition
 from sim.services.contract.environment import (

@@ -8,14 +8,14 @@ from itertools import pairwise
 
 from sim.checks import operations as ops
 from sim.checks.attempts import over_attempts
-from sim.checks.facts import Judge, shown
 from sim.checks.findings import Findings
-from sim.checks.intents import is_owed
 from sim.checks.outages import outages
 from sim.checks.recovery import lasted
+from sim.documented.checks.facts import Judge, shown
+from sim.documented.checks.intents import is_owed
+from sim.documented.servers.traefik.answers import GATEWAY, NOBODY
 from sim.history import Observation, only
 from sim.scenario import Evidence
-from sim.servers.traefik.answers import GATEWAY, NOBODY
 from sim.topology.cluster import Ban
 from sim.topology.model import Topology
 from sim.verdict import Verdict, failed

@@ -8,9 +8,9 @@ from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.outages import outages
 from sim.checks.recovery import lasted
+from sim.documented.servers.traefik.acme import certified_host
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.servers.traefik.acme import certified_host
 from sim.verdict import Verdict
 
 from .outages import AFTER, BEFORE, DURING

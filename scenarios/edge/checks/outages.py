@@ -9,9 +9,9 @@ from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.outages import last_heal_s, outages
 from sim.checks.recovery import lasted
+from sim.documented.servers.traefik.answers import BREAKER, GATEWAY, NOBODY, RATE_LIMIT, UNREACHED
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.servers.traefik.answers import BREAKER, GATEWAY, NOBODY, RATE_LIMIT, UNREACHED
 from sim.topology.cluster import RateLimit
 from sim.verdict import Verdict
 

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from sim.checks import operations as ops
-from sim.checks.alerted import judge_alerted
 from sim.checks.findings import Findings
 from sim.checks.recovery import lasted
+from sim.documented.checks.alerted import judge_alerted
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict

@@ -6,12 +6,12 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sim.backends.probing.model import Reach
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
+from sim.documented.servers.traefik.answers import GATEWAY, REDIRECT
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.servers.traefik.answers import GATEWAY, REDIRECT
+from sim.stacks.probing.model import Reach
 from sim.verdict import Verdict
 
 KNOWN, OUTSIDER = "known", "outsider"

@@ -10,14 +10,14 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from typing import Any
 
-from sim.actions.load.consuming import ConsumerSpec, ConsumerState, consuming
-from sim.actions.load.new_connections import PATIENCE_S, new_connections
-from sim.actions.load.pacing import Progress
-from sim.actions.load.publishing import PublishSpec, pipelining, publish_one
 from sim.checks import operations as ops
 from sim.checks.recovery import RECOVERY_DEADLINE_S
+from sim.documented.load.consuming import ConsumerSpec, ConsumerState, consuming
+from sim.documented.load.new_connections import PATIENCE_S, new_connections
+from sim.documented.load.publishing import PublishSpec, pipelining, publish_one
 from sim.errors import SimError, Unreachable
 from sim.history import Outcome
+from sim.load.pacing import Progress
 from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.servers.protocols.messaging_protocol import BrokerCluster, ConsumerMode, Pipeline
 from sim.support.waiting import poll

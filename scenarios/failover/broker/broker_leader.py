@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from sim.actions.faults.kill import Kill
 from sim.checks.recovery import RECOVERY_DEADLINE_S
+from sim.faults.kill import Kill
 from sim.scenario import Scenario
 
 from ..checks.broker_drills import Promise

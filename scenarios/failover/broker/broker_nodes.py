@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from sim.actions.faults.kill import Kill
+from sim.faults.kill import Kill
 from sim.scenario import Scenario
 
 from ..checks.broker_drills import Promise

@@ -9,12 +9,12 @@ from collections.abc import Mapping
 from contextlib import ExitStack
 from typing import Any
 
-from sim.actions.faults.partition import Partition
-from sim.actions.faults.partition_shapes import halves
-from sim.actions.load.new_connections import new_connections
-from sim.actions.load.publishing import PublishSpec, pipelining
 from sim.checks import operations as ops
+from sim.documented.load.new_connections import new_connections
+from sim.documented.load.publishing import PublishSpec, pipelining
 from sim.errors import SimError
+from sim.faults.partition import Partition
+from sim.faults.partition_shapes import halves
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.messaging_protocol import BrokerCluster

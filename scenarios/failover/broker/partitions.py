@@ -17,11 +17,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from sim.actions.faults.fault import Fault
-from sim.actions.faults.partition import Partition
-from sim.actions.faults.partition_shapes import MajoritiesRing, Sides, fixed_halves, halves, isolated
 from sim.checks import operations as ops
 from sim.errors import SimError
+from sim.faults.fault import Fault
+from sim.faults.partition import Partition
+from sim.faults.partition_shapes import MajoritiesRing, Sides, fixed_halves, halves, isolated
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from contextlib import ExitStack
 from typing import Any
 
-from sim.actions.load.publishing import PublishSpec, id_of, publish_one
 from sim.checks import operations as ops
+from sim.documented.load.publishing import PublishSpec, id_of, publish_one
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from sim.actions.faults.kill import Kill
-from sim.actions.faults.rolling import Rolling
-from sim.actions.faults.terminate import Terminate
-from sim.actions.faults.together import Together
+from sim.faults.kill import Kill
+from sim.faults.rolling import Rolling
+from sim.faults.terminate import Terminate
+from sim.faults.together import Together
 from sim.scenario import Capability, Scenario
 
 from ..checks.broker_drills import Promise

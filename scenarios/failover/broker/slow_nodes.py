@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from sim.actions.faults.cpu_squeeze import CpuSqueeze
-from sim.actions.faults.disk_full import DiskFull
-from sim.actions.faults.fault import Fault
-from sim.actions.faults.latency import Latency
-from sim.actions.faults.loss import Loss
-from sim.actions.faults.pause import Pause
+from sim.faults.cpu_squeeze import CpuSqueeze
+from sim.faults.disk_full import DiskFull
+from sim.faults.fault import Fault
+from sim.faults.latency import Latency
+from sim.faults.loss import Loss
+from sim.faults.pause import Pause
 from sim.scenario import Scenario
 
 from ..checks.broker_drills import Promise

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from sim.actions.load.publishing import PublishSpec, pipelining
 from sim.checks import operations as ops
+from sim.documented.load.publishing import PublishSpec, pipelining
 from sim.scenario import Scenario, ScenarioContext
 
 from ...broker_cleanup import SELF_REMOVAL

@@ -15,11 +15,11 @@ from itertools import pairwise
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.checks.known_contradiction import as_known_contradiction
 from sim.checks.leadership import leader_at, leader_terms
 from sim.checks.ledger import Ledger, ledger, named, rpo_s
 from sim.checks.outages import Outage, last_heal_s, outages
 from sim.checks.recovery import RECOVERY_DEADLINE_S, lasted
+from sim.documented.checks.known_contradiction import as_known_contradiction
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict

@@ -9,8 +9,8 @@ from collections.abc import Sequence
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.checks.intents import is_owed
 from sim.checks.ledger import named
+from sim.documented.checks.intents import is_owed
 from sim.history import Observation, Outcome, only
 
 _AT_LEAST_ONCE = "at-least-once"

@@ -15,7 +15,7 @@ from sim.checks.findings import Findings
 from sim.checks.ledger import balance, named, outcomes_by_id
 from sim.checks.outages import INJECT, Outage, outages
 from sim.checks.recovery import operation_timeline, to_ms
-from sim.checks.sales import check_sales
+from sim.documented.checks.sales import check_sales
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict

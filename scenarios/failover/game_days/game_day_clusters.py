@@ -6,18 +6,18 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from functools import partial
 
-from sim.actions.faults.fault import Fault
-from sim.actions.faults.kill import Kill
-from sim.actions.faults.partition import Partition
-from sim.actions.faults.partition_shapes import isolated
-from sim.actions.faults.pause import Pause
 from sim.checks import operations as ops
+from sim.documented.servers.mysql_cluster.plan import NODE_KIND, ROUTER_KIND
+from sim.documented.servers.object_store_cluster.plan import KIND as STORE_KIND
+from sim.documented.servers.redis_cluster.ledger_store import WriteMode
+from sim.documented.servers.redis_cluster.plan import KIND as CACHE_KIND
+from sim.documented.servers.redis_cluster.protocol import CacheCluster
+from sim.faults.fault import Fault
+from sim.faults.kill import Kill
+from sim.faults.partition import Partition
+from sim.faults.partition_shapes import isolated
+from sim.faults.pause import Pause
 from sim.scenario import ScenarioContext
-from sim.servers.mysql_cluster.plan import NODE_KIND, ROUTER_KIND
-from sim.servers.object_store_cluster.plan import KIND as STORE_KIND
-from sim.servers.redis_cluster.ledger_store import WriteMode
-from sim.servers.redis_cluster.plan import KIND as CACHE_KIND
-from sim.servers.redis_cluster.protocol import CacheCluster
 from sim.topology.plan.model import ServerKind
 
 from ...recovery.checks.cluster_drill import AFTER, BEFORE

@@ -11,10 +11,10 @@ from typing import Any
 
 import psutil
 
-from sim.actions.faults.rolling import Rolling
+from sim.documented.servers.mysql_cluster.plan import ROUTER_KIND
 from sim.errors import SimError
+from sim.faults.rolling import Rolling
 from sim.scenario import ScenarioContext
-from sim.servers.mysql_cluster.plan import ROUTER_KIND
 
 from ...recovery.mysql_ledger import cluster_of
 

@@ -12,12 +12,12 @@ from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
 
-from sim.actions.backup.manifest import Manifest
 from sim.checks import operations as ops
+from sim.documented.backup.manifest import Manifest
+from sim.documented.servers.mysql_cluster.plan import ROUTER_KIND
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.scenario import Evidence, ScenarioContext
-from sim.servers.mysql_cluster.plan import ROUTER_KIND
 from sim.verdict import Status, Verdict
 
 from ...recovery.backups import own_backups

@@ -7,19 +7,19 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 from functools import partial
 
-from sim.actions.faults.fault import Fault
-from sim.actions.faults.kill import Kill
-from sim.actions.faults.partition import Partition
-from sim.actions.faults.partition_shapes import isolated
-from sim.actions.faults.pause import Pause
-from sim.actions.faults.terminate import Terminate
-from sim.actions.load.consuming import ConsumerSpec, consuming
-from sim.actions.load.new_connections import new_connections
-from sim.actions.load.pacing import Progress
-from sim.actions.load.publishing import PublishSpec, pipelining
-from sim.actions.load.writing import Entries, writing
 from sim.checks import operations as ops
+from sim.documented.load.consuming import ConsumerSpec, consuming
+from sim.documented.load.new_connections import new_connections
+from sim.documented.load.publishing import PublishSpec, pipelining
+from sim.faults.fault import Fault
+from sim.faults.kill import Kill
+from sim.faults.partition import Partition
+from sim.faults.partition_shapes import isolated
+from sim.faults.pause import Pause
+from sim.faults.terminate import Terminate
 from sim.history import Outcome
+from sim.load.pacing import Progress
+from sim.load.writing import Entries, writing
 from sim.scenario import ScenarioContext
 
 from ...platform.buying import buying

@@ -13,8 +13,8 @@ from enum import StrEnum
 from typing import TypeVar
 
 from sim.checks import operations as ops
-from sim.checks.causes import absent
 from sim.checks.findings import first_and_count
+from sim.documented.checks.causes import absent
 from sim.history import Observation, only
 from sim.scenario import Evidence
 from sim.topology.model import Topology

@@ -5,17 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from sim.checks import tables
-from sim.checks.facts import exactly
-from sim.checks.intents import is_owed
 from sim.checks.ledger import named
-from sim.scenario import Evidence
-from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
-from sim.servers.rabbitmq.plan import ADMIN_USER, APPLICATION_USER
-from sim.services.contract.queues import dead_letter_queue, events_queue, requests_queue
-from sim.topology.model import Topology
-from sim.topology.names import deployment_names
-from sim.topology.plan.access import (
+from sim.documented.checks import tables
+from sim.documented.checks.facts import exactly
+from sim.documented.checks.intents import is_owed
+from sim.documented.servers.rabbitmq.plan import ADMIN_USER, APPLICATION_USER
+from sim.documented.topology.plan.access import (
     ANY_POD,
     COORDINATOR,
     NUMBERED_POD,
@@ -24,6 +19,11 @@ from sim.topology.plan.access import (
     unclaimed_exchange,
     unclaimed_queue,
 )
+from sim.scenario import Evidence
+from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
+from sim.services.contract.queues import dead_letter_queue, events_queue, requests_queue
+from sim.topology.model import Topology
+from sim.topology.names import deployment_names
 
 from .access import Access, Question
 from .name_patterns import alternatives

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from sim.checks.facts import Inconclusive, exactly
+from sim.documented.checks.facts import Inconclusive, exactly
+from sim.documented.topology.plan.access import cache_commands, cache_users
 from sim.scenario import Evidence
 from sim.servers.redis.permission_probes import ADDED_ON_ALL, ON_ALL, ON_KEYS, CacheAttempt
 from sim.topology.model import Topology
 from sim.topology.names import cache_of
-from sim.topology.plan.access import cache_commands, cache_users
 
 from .access import Access, Question
 

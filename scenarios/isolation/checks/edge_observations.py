@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from sim.backends.probing.model import NO_GREETING, NO_REPLY, Answer, Edge, Reach
 from sim.checks import operations as ops
 from sim.history import Observation, only
-from sim.topology.policy.objects import Cluster, Namespace, Pod, PodPort, Protocol
-from sim.topology.policy.verdict import ConnectionResult
+from sim.policies.objects import Cluster, Namespace, Pod, PodPort, Protocol
+from sim.policies.verdict import ConnectionResult
+from sim.stacks.probing.model import NO_GREETING, NO_REPLY, Answer, Edge, Reach
 
 OPEN, CLOSED = "open", "closed"
 SILENT = "silent"

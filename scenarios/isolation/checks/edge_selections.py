@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from sim.backends.probing.model import NODE, Edge
+from sim.policies.objects import Cluster, Pod, Protocol
+from sim.stacks.probing.model import NODE, Edge
 from sim.topology.model import Topology
 from sim.topology.names import cache_of
 from sim.topology.plan.pod_labels import APP, BROKER, COMPONENT, DATABASE, GATEWAY, MICROSERVICE, NAME, PART
-from sim.topology.policy.objects import Cluster, Pod, Protocol
 
 UNDOCUMENTED_PORT = 7777
 """No server listens here by TCP. By UDP the rig listens, so that it can detect a datagram's arrival."""

@@ -9,18 +9,18 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from sim.backends.probing.model import NODE, Edge, Reach
 from sim.checks import operations as ops
 from sim.checks.findings import first_and_count
+from sim.documented.servers.kinds import added_policies
+from sim.documented.servers.object_store.plan import metrics_endpoint
+from sim.documented.topology.plan.policies import documented_policies
 from sim.history import Observation, only
+from sim.policies.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol, one_way
+from sim.policies.verdict import ConnectionResult, oracle_of
 from sim.scenario import Evidence
-from sim.servers.kinds import added_policies
-from sim.servers.object_store.plan import metrics_endpoint
+from sim.stacks.probing.model import NODE, Edge, Reach
 from sim.topology.model import Topology
 from sim.topology.names import server_names
-from sim.topology.plan.policies import documented_policies
-from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol, one_way
-from sim.topology.policy.verdict import ConnectionResult, oracle_of
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Verdict, failed, passed, unknown
 

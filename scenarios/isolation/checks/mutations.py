@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from sim.checks import operations as ops
-from sim.checks.intents import is_owed
+from sim.documented.checks.intents import is_owed
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict, failed, passed, unknown

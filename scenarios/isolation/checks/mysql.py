@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from sim.checks import tables
-from sim.checks.facts import exactly
+from sim.documented.checks import tables
+from sim.documented.checks.facts import exactly
+from sim.documented.servers.mysql.plan import EXPORTER_USER
 from sim.scenario import Evidence
 from sim.servers.mysql.permission_probes import ALL, PERMISSION_PROBES, Grant
-from sim.servers.mysql.plan import EXPORTER_USER
 from sim.topology.model import Database
 
 from .access import Access, Question

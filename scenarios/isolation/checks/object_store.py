@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from sim.checks.facts import exactly
+from sim.documented.checks.facts import exactly
+from sim.documented.topology.plan.access import bucket_users
 from sim.scenario import Evidence
 from sim.servers.object_store.permission_probes import (
     OBJECTS,
@@ -17,7 +18,6 @@ from sim.servers.object_store.permission_probes import (
 )
 from sim.servers.object_store.policies import allowances, public_read
 from sim.topology.model import Bucket, Topology
-from sim.topology.plan.access import bucket_users
 
 from .access import Access, Question
 

@@ -13,10 +13,10 @@ from functools import cache
 from pathlib import Path
 from typing import Literal
 
-from sim.backends.probing.model import Edge, Listener
 from sim.manifests.read.policies import load_manifests
-from sim.topology.policy.nftables import Established
-from sim.topology.policy.objects import Cluster, IPBlock, Namespace, NetworkPolicy, Peer, Pod, PodPort, Protocol, Rule
+from sim.policies.nftables import Established
+from sim.policies.objects import Cluster, IPBlock, Namespace, NetworkPolicy, Peer, Pod, PodPort, Protocol, Rule
+from sim.stacks.probing.model import Edge, Listener
 
 Extra = Literal["first packets", "flow", "loopback", "names"]
 """What a case tests besides new connections between all pods."""

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from sim.backends.probing.model import NODE, Edge, Reach
 from sim.checks import operations as ops
 from sim.history import Observation, only
+from sim.policies.nftables import Established
+from sim.policies.objects import Cluster, Protocol
+from sim.policies.verdict import ConnectionResult, oracle_of
 from sim.scenario import Evidence
+from sim.stacks.probing.model import NODE, Edge, Reach
 from sim.topology.plan.cluster import DNS_POD
-from sim.topology.policy.nftables import Established
-from sim.topology.policy.objects import Cluster, Protocol
-from sim.topology.policy.verdict import ConnectionResult, oracle_of
 from sim.verdict import Verdict, unknown
 
 from .edge_observations import Found, edges_seen, pods_seen

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from sim.backends.probing.model import NODE, Edge, Reach
 from sim.checks import operations as ops
 from sim.history import Observation, only
+from sim.policies.objects import Cluster, NetworkPolicy, Protocol
+from sim.policies.verdict import oracle_of
 from sim.scenario import Evidence
+from sim.stacks.probing.model import NODE, Edge, Reach
 from sim.topology.plan.cluster import DNS_POD
-from sim.topology.policy.objects import Cluster, NetworkPolicy, Protocol
-from sim.topology.policy.verdict import oracle_of
 from sim.verdict import Verdict, unknown
 
 from .edge_observations import edges_seen, pods_seen, should_be_enforced

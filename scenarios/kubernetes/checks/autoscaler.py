@@ -1,4 +1,4 @@
-"""Compares the real HorizontalPodAutoscaler with the rig's model of it (:mod:`sim.topology.autoscaling`).
+"""Compares the real HorizontalPodAutoscaler with the rig's model of it (:mod:`sim.documented.autoscaling`).
 
 ``scaling-step``: the controller's first, from ``current`` to ``desired`` replicas at the ``percents`` that it measured.
 ``scaling-plateau``, one per ``phase``: samples of each pod's ``usage_milli`` while their number stayed the same. Both
@@ -12,10 +12,10 @@ from collections.abc import Mapping, Sequence
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
+from sim.documented.autoscaling.controller import Controller, Decision
+from sim.documented.autoscaling.model import CPU, Pod, Spec, Target, Timing, Usage
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.topology.autoscaling.controller import Controller, Decision
-from sim.topology.autoscaling.model import CPU, Pod, Spec, Target, Timing, Usage
 
 from .controls import with_controls
 

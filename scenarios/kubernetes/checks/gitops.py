@@ -14,7 +14,7 @@ from functools import partial
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.checks.known_contradiction import as_known_contradiction
+from sim.documented.checks.known_contradiction import as_known_contradiction
 from sim.history import only
 from sim.scenario import Evidence
 from sim.topology.cluster import Sync

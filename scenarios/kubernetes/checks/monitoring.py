@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
+from sim.documented.topology.plan.monitored import monitor_name
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.topology.model import AlertRule, Topology
-from sim.topology.plan.monitored import monitor_name
 from sim.verdict import Verdict
 
 from .controls import note_control, of_control, require_environments, with_controls

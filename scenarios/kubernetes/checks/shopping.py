@@ -1,7 +1,8 @@
 """Checks rollouts and a drain by what customers saw, and by the orders that exist afterwards.
 
-Beside the observations of a sale (:mod:`sim.checks.sales`), one ``shopping-phase`` at the end of each phase: when it
-``began_s``, whether the shop ``sells_after`` it, the ``gap`` to a complete rollout (empty: none), and what was done.
+Beside the observations of a sale (:mod:`sim.documented.checks.sales`), one ``shopping-phase`` at the end of each phase:
+when it ``began_s``, whether the shop ``sells_after`` it, the ``gap`` to a complete rollout (empty: none), and what was
+done.
 """
 
 from __future__ import annotations
@@ -11,8 +12,8 @@ from http import HTTPStatus
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.checks.known_contradiction import as_known_contradiction
-from sim.checks.sales import BEFORE, check_sales
+from sim.documented.checks.known_contradiction import as_known_contradiction
+from sim.documented.checks.sales import BEFORE, check_sales
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict

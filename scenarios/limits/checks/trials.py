@@ -13,7 +13,7 @@ from typing import Any
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.checks.known_contradiction import as_known_contradiction
+from sim.documented.checks.known_contradiction import as_known_contradiction
 from sim.history import Outcome, only
 from sim.scenario import Evidence
 from sim.topology.model import EnvironmentName

@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
+from sim.documented.boards.asking import filled
+from sim.documented.boards.units import units_of
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.topology.boards.asking import filled
-from sim.topology.boards.units import units_of
 from sim.verdict import Verdict, unknown
 
 CONTROL = "a misspelt metric"

@@ -10,9 +10,9 @@ fires for ``pod``; ``source`` is the host of kube-state-metrics.
 from __future__ import annotations
 
 from sim.checks import operations as ops
-from sim.checks.alerted import BEFORE, DURING, prometheus_names
 from sim.checks.findings import Findings
 from sim.checks.outages import outages
+from sim.documented.checks.alerted import BEFORE, DURING, prometheus_names
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from sim.checks import operations as ops
-from sim.checks.sales import verdict_of
+from sim.documented.checks.sales import verdict_of
 from sim.history import Outcome, only
 from sim.scenario import Evidence
 from sim.topology.names import deployment_names, pod_names

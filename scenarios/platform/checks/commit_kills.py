@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.checks.sales import check_sales, verdict_of
+from sim.documented.checks.sales import check_sales, verdict_of
 from sim.history import Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from sim.checks import operations as ops
-from sim.checks.facts import combine
-from sim.checks.journey import PROBLEM
+from sim.documented.checks.facts import combine
+from sim.documented.checks.journey import PROBLEM
 from sim.history import Observation, only
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict, failed, unknown

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from sim.checks import operations as ops
-from sim.checks.sales import verdict_of
+from sim.documented.checks.sales import verdict_of
 from sim.history import Outcome, only
 from sim.scenario import Evidence
 from sim.topology.names import pod_names

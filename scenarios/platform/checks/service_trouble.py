@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from sim.checks import operations as ops
-from sim.checks.sales import verdict_of
+from sim.documented.checks.sales import verdict_of
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict

@@ -6,8 +6,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from sim.checks import operations as ops
-from sim.checks.facts import combine
-from sim.checks.sales import verdict_of
+from sim.documented.checks.facts import combine
+from sim.documented.checks.sales import verdict_of
 from sim.history import Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict

@@ -14,8 +14,8 @@ from sim.checks.findings import Findings
 from sim.checks.ledger import named
 from sim.checks.outages import HEAL
 from sim.checks.recovery import lasted, to_ms
+from sim.documented.servers.mysql_cluster.protocol import READ_ONLY
 from sim.history import Observation, Outcome, only
-from sim.servers.mysql_cluster.protocol import READ_ONLY
 
 from .cluster_drill import BEFORE, ClusterPromise, Writes
 

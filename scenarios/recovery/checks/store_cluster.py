@@ -16,9 +16,9 @@ from sim.checks.findings import Findings
 from sim.checks.ledger import named
 from sim.checks.outages import outages
 from sim.checks.recovery import lasted, to_ms
+from sim.documented.servers.object_store_cluster.plan import parity_of
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.servers.object_store_cluster.plan import parity_of
 from sim.verdict import Verdict
 
 from .cluster_drill import BEFORE, check_membership

@@ -8,9 +8,9 @@ from typing import Any
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
+from sim.documented.servers.vault.entries import entries
 from sim.history import only
 from sim.scenario import Evidence
-from sim.servers.vault.entries import entries
 from sim.topology.names import deployment_names
 from sim.verdict import Verdict
 

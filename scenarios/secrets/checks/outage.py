@@ -6,10 +6,10 @@ from collections.abc import Mapping
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.checks.intents import is_owed
+from sim.documented.checks.intents import is_owed
+from sim.documented.servers.vault.sync import SYNC_ERROR
 from sim.history import only
 from sim.scenario import Evidence
-from sim.servers.vault.sync import SYNC_ERROR
 from sim.verdict import Verdict
 
 from .purchases import AFTER, BEFORE, by_phase, check_purchases

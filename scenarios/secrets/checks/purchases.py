@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.checks.sales import check_sales
+from sim.documented.checks.sales import check_sales
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 

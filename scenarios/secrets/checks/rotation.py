@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.checks.intents import is_owed
+from sim.documented.checks.intents import is_owed
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.servers.credentials import ACCEPTED

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
+from sim.documented.servers.vault.sync import SYNCED
 from sim.history import Observation, only
 from sim.scenario import Evidence
-from sim.servers.vault.sync import SYNCED
 from sim.topology.names import deployment_names
 from sim.verdict import Verdict
 

@@ -13,13 +13,13 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.checks.capacity.scaling import spec_of
-from sim.checks.capacity.stations import row_of
 from sim.checks.findings import Findings
+from sim.documented.autoscaling.controller import Controller, Decision
+from sim.documented.autoscaling.model import CPU, MEMORY, Phase, Pod, Timing, Usage
+from sim.documented.capacity.scaling import spec_of
+from sim.documented.capacity.stations import row_of
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
-from sim.topology.autoscaling.controller import Controller, Decision
-from sim.topology.autoscaling.model import CPU, MEMORY, Phase, Pod, Timing, Usage
 from sim.topology.model import Autoscaler, Topology
 from sim.verdict import Verdict, failed, passed, unknown
 

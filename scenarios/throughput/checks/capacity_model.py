@@ -1,13 +1,13 @@
 """Compares the knee that the capacity model predicts from measured costs with the knee that was found under load.
 
 Operations: the steps of :mod:`.knee` (``segment`` and ``interval``); ``level``, the costs of each step, with ``rest``,
-``machine`` (see ``sim.checks.capacity.demands``) and ``limits``, one per deployment, ``{"deployment", "pods",
+``machine`` (see ``sim.documented.capacity.demands``) and ``limits``, one per deployment, ``{"deployment", "pods",
 "threads", "limit_cores"}``; ``clock`` once, how long short sleeps took, ``{"asked_s", "took_s"}``.
 
 Costs come from the rates up to two thirds of the one that broke, and from higher ones that were carried if a request
-cost less there (see ``sim.checks.capacity.stack_model``); waits come from the lower ones alone. The predictions are for
-data that the model did not use: the knee, and, from the lower rates, CPU time and latency at the rates above. The true
-knee lies between the last rate that held and the first that did not; their geometric mean is used.
+cost less there (see ``sim.documented.capacity.stack_model``); waits come from the lower ones alone. The predictions are
+for data that the model did not use: the knee, and, from the lower rates, CPU time and latency at the rates above. The
+true knee lies between the last rate that held and the first that did not; their geometric mean is used.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ import math
 from collections.abc import Sequence
 
 from sim.checks import operations as ops
-from sim.checks.capacity.demands import Level, TooLittleError
-from sim.checks.capacity.network import Network
-from sim.checks.capacity.stack_model import THE_MACHINE, StackModel, build_stack_model
 from sim.checks.findings import Findings
 from sim.checks.statistics.load_history import Load, loads
 from sim.checks.statistics.load_steps import Climb, climb
+from sim.documented.capacity.demands import Level, TooLittleError
+from sim.documented.capacity.network import Network
+from sim.documented.capacity.stack_model import THE_MACHINE, StackModel, build_stack_model
 from sim.history import Observation, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict, unknown

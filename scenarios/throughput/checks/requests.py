@@ -17,11 +17,11 @@ from collections.abc import Sequence
 from statistics import median
 
 from sim.checks import operations as ops
-from sim.checks.comparison.metrics import NEIGHBOUR
 from sim.checks.findings import Findings
 from sim.checks.statistics.load_history import CPU_SHARE
 from sim.checks.statistics.percentiles import percentile
 from sim.checks.statistics.thresholds import compare_percentile, compare_share
+from sim.documented.comparison.metrics import NEIGHBOUR
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict

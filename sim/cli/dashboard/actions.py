@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping, Sequence
 
-from sim.actions.faults.table import kind_of
 from sim.errors import BadInput
+from sim.faults.table import kind_of
 from sim.topology.plan.model import Plan
 from sim.topology.plan.resolver import pods_called
 from sim.topology.plan.zones import ZONES

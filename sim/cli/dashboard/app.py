@@ -28,9 +28,9 @@ from starlette.staticfiles import StaticFiles
 from sim.cli.dashboard.actions import ACTIONS
 from sim.cli.dashboard.commands import Commands
 from sim.cli.dashboard.parts import PARTS, View, page
+from sim.documented.report.pages import PAGES
 from sim.errors import BadInput, SimError
 from sim.report.page import SHARED_STYLESHEET, SHARED_TEMPLATES
-from sim.report.run.pages import PAGES
 from sim.support.redaction import GATE
 
 _OWN = Path(__file__).parent / "templates"

@@ -7,12 +7,12 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeVar
 
-from sim.backends.containers.live_stack import LiveStack
+from sim.documented.boards.asking import choice, values_of
+from sim.documented.boards.time_series import query_panel
+from sim.documented.report.charts.board_panel import DrawnPanel, drawn_panel
+from sim.documented.servers.prometheus.client import PrometheusServer
 from sim.errors import RigError, Unreachable
-from sim.report.charts.board_panel import DrawnPanel, drawn_panel
-from sim.servers.prometheus.client import PrometheusServer
-from sim.topology.boards.asking import choice, values_of
-from sim.topology.boards.time_series import query_panel
+from sim.stacks.live_stack import LiveStack
 
 _POINTS = 120
 _T = TypeVar("_T")

@@ -7,13 +7,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from sim.backends.containers.live_stack import LiveStack
-from sim.backends.containers.output.log_streams import LogLine, merge_logs, now_s
+from sim.documented.report.failed_requests import readable, traced_view
+from sim.documented.servers.kinds import TRACED_KINDS, trace_stores
 from sim.report.printable import printable
-from sim.report.run.failed_requests import readable, traced_view
-from sim.servers.kinds import TRACED_KINDS, trace_stores
 from sim.servers.protocols.log_protocol import LEVELS, at_least, level_of, trace_of
 from sim.servers.protocols.trace_protocol import TraceServer
+from sim.stacks.live_stack import LiveStack
+from sim.stacks.log_streams import LogLine, merge_logs, now_s
 from sim.support.redaction import GATE
 from sim.topology.plan.resolver import pods_called
 

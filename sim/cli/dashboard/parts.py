@@ -7,28 +7,28 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from sim.actions.faults.table import ALL_FAULTS, FAULTS
-from sim.backends.containers.live_stack import LiveStack
-from sim.backends.containers.saved import active_faults
-from sim.backends.server_rows import ServerRow
 from sim.cli.dashboard.boards import any_prometheus, drawn, values
 from sim.cli.dashboard.commands import Commands
 from sim.cli.dashboard.logs import log_view, trace_store
 from sim.cli.dashboard.problems import alert_sources, broken_servers, queues_of, worst_first
 from sim.cli.dashboard.runs import last_runs
 from sim.cli.dashboard.servers import ServerWatch, restarts
-from sim.manifest_stack.opening import predicted_risks_of
+from sim.develop.opening import predicted_risks_of
+from sim.documented.boards.grafana import board_documents
+from sim.documented.report.failed_requests import traced_view
+from sim.documented.servers.kinds import KINDS
+from sim.documented.servers.rabbitmq.client import RabbitCluster
+from sim.faults.table import ALL_FAULTS, FAULTS
+from sim.policies.matrix import matrix_text
+from sim.policies.table import expected_table
 from sim.report.labels import FIDELITY_MARKS, FIDELITY_WORDS
-from sim.report.run.failed_requests import traced_view
-from sim.servers.kinds import KINDS
 from sim.servers.protocols.log_protocol import LEVELS
-from sim.servers.rabbitmq.client import RabbitCluster
-from sim.topology.boards.grafana import board_documents
+from sim.stacks.live_stack import LiveStack
+from sim.stacks.saved import active_faults
+from sim.stacks.server_rows import ServerRow
 from sim.topology.model import Topology
 from sim.topology.plan.cluster import cluster_of
 from sim.topology.plan.zones import ZONES
-from sim.topology.policy.matrix import matrix_text
-from sim.topology.policy.table import expected_table
 
 _REQUESTS = 5
 _PERIODS = {5: "5 minutes", 15: "15 minutes", 60: "an hour", 360: "6 hours"}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from sim.backends.server_rows import ServerRow
+from sim.stacks.server_rows import ServerRow
 from sim.topology.plan.model import Plan
 
 _WAITING = ("starting", "checking")

@@ -8,11 +8,11 @@ from functools import lru_cache
 from itertools import islice
 from pathlib import Path
 
-from sim.checks.comparison.runs import run_folders
+from sim.documented.comparison.runs import run_folders
+from sim.documented.record import RECORD_FILE, read_record
+from sim.documented.report.summary import count
+from sim.documented.report.write import PAGE_FILE
 from sim.errors import BadInput
-from sim.record import RECORD_FILE, read_record
-from sim.report.summary import count
-from sim.report.write import PAGE_FILE
 from sim.verdict import Status
 
 _SHOWN = 10

@@ -9,15 +9,15 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from sim.backends.containers.live_stack import LiveStack
-from sim.backends.kubernetes.inspection.pod_status import restarts_after_init
-from sim.backends.server_rows import ServerRow
+from sim.cluster.inspection.pod_status import restarts_after_init
+from sim.develop.opening import runs_manifests
+from sim.documented.servers.planning.workloads import owned_pods
 from sim.errors import SimError
-from sim.manifest_stack.opening import runs_manifests
 from sim.servers.exposition import samples
-from sim.servers.planning.workloads import owned_pods
 from sim.servers.web import http_get
 from sim.services.alert_sink.restarts import METRIC
+from sim.stacks.live_stack import LiveStack
+from sim.stacks.server_rows import ServerRow
 from sim.topology.plan.model import ServerSpec
 
 _AT_ONCE = 4

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import uvicorn
 
-from sim.backends.containers.live_stack import LiveStack
 from sim.cli.dashboard.app import Dashboard
 from sim.cli.dashboard.commands import Commands
 from sim.cli.dashboard.parts import View
 from sim.cli.dashboard.servers import ServerWatch
 from sim.errors import BadInput
+from sim.stacks.live_stack import LiveStack
 from sim.topology.load import parse_topology
 
 _LOOPBACK = "127.0.0.1"

@@ -18,15 +18,15 @@ from sim.cli.data.backup_progress import shown_progress
 from sim.cli.terminal.spinner import say
 from sim.clock import SystemClock
 from sim.errors import BadInput, SimError
-from sim.topology.quantities import format_duration, parse_duration_s
+from sim.support.quantities import format_duration, parse_duration_s
 
 if TYPE_CHECKING:
-    from sim.actions.backup.catalogue import Catalogue
-    from sim.actions.backup.keys import BackupKey
-    from sim.actions.backup.manifest import Manifest
-    from sim.actions.backup.places import Place
-    from sim.actions.backup.schedule import Find
-    from sim.backends.containers.stack import DocumentedStack
+    from sim.documented.backup.catalogue import Catalogue
+    from sim.documented.backup.keys import BackupKey
+    from sim.documented.backup.manifest import Manifest
+    from sim.documented.backup.places import Place
+    from sim.documented.backup.schedule import Find
+    from sim.documented.containers.stack import DocumentedStack
     from sim.servers.protocols.dump_protocol import DumpClient
 
 _MIB = 2**20
@@ -75,8 +75,8 @@ def backup(
     Backups are stored encrypted in a private bucket of the stack's object store, and expire there as the topology says.
     With binary logs enabled, you can restore to any second that the saved logs cover.
     """
-    from sim.actions.backup.backing_up import back_up  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.actions.backup.catalogue import read_catalogue  # noqa: PLC0415
+    from sim.documented.backup.backing_up import back_up  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.documented.backup.catalogue import read_catalogue  # noqa: PLC0415
 
     scheduled = scheduled or every is not None or logs_every is not None
     if listing and (names or logs_only or scheduled):
@@ -136,7 +136,7 @@ def _interval_s(option: str, text: str) -> float:
 def _follow_schedule(
     stack: DocumentedStack, find: Find, key: BackupKey, full_every_s: float | None, logs_every_s: float
 ) -> None:
-    from sim.actions.backup.schedule import Schedule, scheduled_backups  # noqa: PLC0415
+    from sim.documented.backup.schedule import Schedule, scheduled_backups  # noqa: PLC0415
 
     if full_every_s is None:
         documented = places.documented_backups(stack)
@@ -155,7 +155,7 @@ def _follow_schedule(
 
 
 def _print_list(catalogue: Catalogue, *, as_json: bool) -> None:
-    from sim.actions.backup.manifest import WrongKeyError  # noqa: PLC0415
+    from sim.documented.backup.manifest import WrongKeyError  # noqa: PLC0415
 
     unreadable = [
         {"id": name, "wrong_key": isinstance(error, WrongKeyError), "reason": error.what}
@@ -186,7 +186,7 @@ def _contents(manifest: Manifest) -> str:
 
 def _coverage(manifest: Manifest) -> str:
     """The last point in time that its binary logs cover."""
-    from sim.actions.backup.catalogue import shown  # noqa: PLC0415
+    from sim.documented.backup.catalogue import shown  # noqa: PLC0415
 
     logged = [server.logged_until_s for server in manifest.servers if server.logs]
     return f"recoverable until {shown(min(logged))}" if logged else "no binary logs: no point-in-time recovery"

@@ -14,9 +14,9 @@ from sim.cli.terminal.spinner import say
 from sim.errors import BadInput
 
 if TYPE_CHECKING:
-    from sim.actions.backup.keys import BackupKey
-    from sim.actions.backup.places import BucketPlace, FolderPlace
-    from sim.backends.containers.stack import DocumentedStack
+    from sim.documented.backup.keys import BackupKey
+    from sim.documented.backup.places import BucketPlace, FolderPlace
+    from sim.documented.containers.stack import DocumentedStack
     from sim.servers.protocols.dump_protocol import DumpClient
     from sim.topology.cluster import Backups
     from sim.topology.model import Topology
@@ -34,22 +34,22 @@ key_option = click.option(
 
 
 def backup_key(given: Path | None) -> BackupKey:
-    from sim.actions.backup.keys import own_key, read_key  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.documented.backup.keys import own_key, read_key  # noqa: PLC0415 - drivers are imported only when needed
     from sim.support.state_folder import state_root  # noqa: PLC0415
 
     return read_key(given) if given else own_key(state_root().parent / _KEY_FILE)
 
 
 def running_stack(stack: str | None) -> DocumentedStack:
-    from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.stack import open_and_heal_stack  # noqa: PLC0415
+    from sim.documented.containers.stack import open_and_heal_stack  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.stacks.inventory import resolve_stack_id  # noqa: PLC0415
 
     return open_and_heal_stack(connect(), resolve_stack_id(stack))
 
 
 def folder_place(folder: Path, *, create: bool) -> FolderPlace:
-    from sim.actions.backup.places import FolderPlace  # noqa: PLC0415
+    from sim.documented.backup.places import FolderPlace  # noqa: PLC0415
 
     try:
         if create:
@@ -63,7 +63,7 @@ def folder_place(folder: Path, *, create: bool) -> FolderPlace:
 
 def bucket_place(stack: DocumentedStack, *, create: bool) -> BucketPlace:
     """The stack's bucket for backups; with ``create``, created private and with its retention rule."""
-    from sim.actions.backup.places import BucketPlace  # noqa: PLC0415
+    from sim.documented.backup.places import BucketPlace  # noqa: PLC0415
 
     documented = documented_backups(stack)
     if documented is None or not stack.plan.of_kind("object-store"):
@@ -81,9 +81,9 @@ def documented_backups(stack: DocumentedStack) -> Backups | None:
 
 def databases(stack: DocumentedStack, names: Iterable[str] = ()) -> dict[str, DumpClient]:
     """Server name → dump client, for the databases that ``names`` stand for; without any, for all."""
-    from sim.backends.containers.data.log_reader import log_reader  # noqa: PLC0415
-    from sim.backends.containers.pod.pod_containers import PodContainers  # noqa: PLC0415
-    from sim.backends.containers.stack import pod_settings  # noqa: PLC0415
+    from sim.documented.containers.data.log_reader import log_reader  # noqa: PLC0415
+    from sim.documented.containers.pod.pod_containers import PodContainers  # noqa: PLC0415
+    from sim.documented.containers.stack import pod_settings  # noqa: PLC0415
 
     chosen = database_names(tuple(names), stack.id, stack.plan, _topology(stack))
     found = {name: stack.servers.dump_client(name) for name in chosen}
@@ -98,7 +98,7 @@ def database_names(names: Sequence[str], stack_id: str, plan: Plan, topology: To
 
     The MySQL cluster counts as one server. Where the services use it, the single servers hold none of their data.
     """
-    from sim.servers.mysql_cluster.plan import APP, ROUTER_KIND  # noqa: PLC0415
+    from sim.documented.servers.mysql_cluster.plan import APP, ROUTER_KIND  # noqa: PLC0415
     from sim.topology.plan.resolver import databases_called, nearest  # noqa: PLC0415
 
     on_cluster = APP in topology.environments[plan.environment].clusters

@@ -6,8 +6,8 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from sim.actions.backup.progress import Progress, Step
 from sim.cli.terminal.spinner import spinner
+from sim.documented.backup.progress import Progress, Step
 
 _MIB = 2**20
 

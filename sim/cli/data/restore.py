@@ -21,12 +21,12 @@ from sim.errors import BadInput, SimError
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from sim.actions.backup.catalogue import Catalogue, Recovery
-    from sim.actions.backup.keys import BackupKey
-    from sim.actions.backup.manifest import Manifest, ServerBackup
-    from sim.actions.backup.places import Place
-    from sim.actions.backup.progress import Progress
-    from sim.backends.containers.stack import DocumentedStack
+    from sim.documented.backup.catalogue import Catalogue, Recovery
+    from sim.documented.backup.keys import BackupKey
+    from sim.documented.backup.manifest import Manifest, ServerBackup
+    from sim.documented.backup.places import Place
+    from sim.documented.backup.progress import Progress
+    from sim.documented.containers.stack import DocumentedStack
     from sim.servers.protocols.dump_protocol import DumpClient
 
 _LATEST = "latest"
@@ -58,9 +58,9 @@ def restore(
     the databases. If the restore fails or is killed, every database is rolled back.
     Without --at, every database is brought to the same instant, just after the backup was made.
     """
-    from sim.actions.backup.catalogue import shown  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.actions.backup.manifest import read_manifest  # noqa: PLC0415
-    from sim.backends.containers.saved import state  # noqa: PLC0415
+    from sim.documented.backup.catalogue import shown  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.documented.backup.manifest import read_manifest  # noqa: PLC0415
+    from sim.stacks.saved import state  # noqa: PLC0415
 
     before_s = _unix_s(at) if at and at != _LATEST else None
     key = places.backup_key(key_file)
@@ -99,9 +99,9 @@ class _Restore:
     progress: Progress
 
     def run(self, before_s: int | None, *, latest: bool, copy: bool) -> Sequence[Recovery]:
-        from sim.actions.backup import restoring  # noqa: PLC0415 - drivers are imported only when needed
-        from sim.actions.backup.catalogue import LogsEndError, read_catalogue  # noqa: PLC0415
-        from sim.backends.containers.data.restore_guard import guarded_restore  # noqa: PLC0415
+        from sim.documented.backup import restoring  # noqa: PLC0415 - drivers are imported only when needed
+        from sim.documented.backup.catalogue import LogsEndError, read_catalogue  # noqa: PLC0415
+        from sim.documented.containers.data.restore_guard import guarded_restore  # noqa: PLC0415
 
         servers, place, key, progress = self.servers, self.place, self.key, self.progress
         replays = self._can_replay(required=latest or before_s is not None)
@@ -154,7 +154,7 @@ class _Restore:
         return True
 
     def _back_up_first(self, servers: Sequence[DumpClient]) -> None:
-        from sim.actions.backup.backing_up import back_up  # noqa: PLC0415 - drivers are imported only when needed
+        from sim.documented.backup.backing_up import back_up  # noqa: PLC0415 - drivers are imported only when needed
 
         if servers:
             stack = self.target.id

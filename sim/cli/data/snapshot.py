@@ -11,17 +11,17 @@ from typing import TYPE_CHECKING
 import click
 from click.core import ParameterSource
 
-from sim.backends.preparing import check_budget
 from sim.cli import options
 from sim.cli.stack.up import print_started
 from sim.cli.terminal.consent import require_consent, yes_option
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say, spinner
+from sim.documented.backends.preparing import check_budget
+from sim.documented.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
 from sim.errors import BadInput
-from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
+from sim.support.plain import mapping
 from sim.support.wrapping import wrapped
 from sim.topology.load import parse_topology
-from sim.topology.plain import mapping
 
 if TYPE_CHECKING:
     import docker
@@ -46,12 +46,12 @@ def save(*, file: Path, stack: str | None, yes: bool) -> None:
 
     The stack is paused while it is copied.
     """
-    from sim.backends.containers.data.snapshot import save as save_stack  # noqa: PLC0415
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.inventory import meant_manifests, resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.saved import state  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
-    from sim.backends.containers.watchdog import start_watchdog  # noqa: PLC0415
+    from sim.documented.containers.data.snapshot import save as save_stack  # noqa: PLC0415
+    from sim.documented.containers.stack import open_stack  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415
+    from sim.stacks.inventory import meant_manifests, resolve_stack_id  # noqa: PLC0415
+    from sim.stacks.saved import state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.stacks.watchdog import start_watchdog  # noqa: PLC0415
 
     if own := meant_manifests(stack):
         from sim.cli.manifests.snapshot import save_manifests  # noqa: PLC0415
@@ -80,7 +80,7 @@ def _ask_before_replacing(file: Path, stack_id: str, created_at: str = "", *, ye
 
     ``created_at`` tells the stack from a removed one of its name, where its snapshots record that.
     """
-    from sim.backends.containers.data.snapshot_file import opened  # noqa: PLC0415
+    from sim.stacks.saved.snapshot_file import opened  # noqa: PLC0415
 
     if not os.path.isfile(file) or not file.stat().st_size:  # noqa: PTH113 - never raises
         return
@@ -115,12 +115,12 @@ def restore(context: click.Context, *, file: Path, name: str, ports: tuple[str, 
     A snapshot of your own manifests replaces the data of the stack that --stack names, if that is up. Without
     --stack it asks before it does that to this project's.
     """
-    from sim.backends.containers.data.snapshot import stack_spec  # noqa: PLC0415
-    from sim.backends.containers.data.snapshot_file import OF_MANIFESTS, Snapshot, opened  # noqa: PLC0415
-    from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415
-    from sim.backends.containers.network.taken_ports import require_free  # noqa: PLC0415
-    from sim.backends.containers.saved import cluster_state  # noqa: PLC0415
+    from sim.documented.containers.data.snapshot import stack_spec  # noqa: PLC0415
+    from sim.documented.containers.lifecycle import start_stack  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.engine.network.taken_ports import require_free  # noqa: PLC0415
+    from sim.stacks.saved import cluster_state  # noqa: PLC0415
+    from sim.stacks.saved.snapshot_file import OF_MANIFESTS, Snapshot, opened  # noqa: PLC0415
 
     options.check_stack_name(name)
     requested = requested_ports(ports)
@@ -158,7 +158,7 @@ def _with_local_images(client: docker.DockerClient, plan: Plan, topology: Topolo
 
     Raises RigError when one of them is other software or another version: it could not read the saved data.
     """
-    from sim.backends.images.saved import image_as_saved  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.engine.images.saved import image_as_saved  # noqa: PLC0415 - drivers are imported only when needed
 
     saved = dict.fromkeys([*(server.image for server in plan.servers), plan.pause_image, plan.tools_image])
     here = {image: image_as_saved(client, image, topology, say) for image in saved if image}

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from sim.backends.containers.saved import cluster_state
-from sim.backends.kubernetes.resources import uid_of
 from sim.cli.terminal.consent import require_consent
 from sim.cli.terminal.spinner import say
-from sim.manifest_stack.opening import predicted_risks_of
-from sim.manifest_stack.resuming import resume
-from sim.manifest_stack.stack import ManifestStack
-from sim.manifest_stack.watch.copying import Copier, has_copied_files
+from sim.cluster.resources import uid_of
+from sim.develop.opening import predicted_risks_of
+from sim.develop.resuming import resume
+from sim.develop.stack import ManifestStack
+from sim.develop.watch.copying import Copier, has_copied_files
+from sim.stacks.saved import cluster_state
 
 
 def drop_copied_files(stack_id: str, *, yes: bool) -> None:

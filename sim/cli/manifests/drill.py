@@ -13,9 +13,6 @@ from pathlib import Path
 import click
 
 from sim.acceptance import acceptances_of
-from sim.actions.faults.fault import INJECT
-from sim.backends.containers.inventory import meant_manifests
-from sim.backends.containers.saved import active_faults, cluster_state
 from sim.checks.operations import FAULT
 from sim.cli.runs.drill_view import LiveView, PlainView
 from sim.cli.terminal.consent import require_consent
@@ -23,17 +20,20 @@ from sim.cli.terminal.progress import console, is_live
 from sim.cli.terminal.spinner import say
 from sim.cli.verify.output import print_report, showing_progress
 from sim.cli.verify.plan import project_of
+from sim.develop.attaching import describe_to
+from sim.develop.opening import data_at_risk, open_manifests, predicted_risks_of
+from sim.develop.stack import ManifestStack
+from sim.develop.starting import verification_of
+from sim.documented.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
+from sim.faults.fault import INJECT
 from sim.history import Observation, Outcome, read_history
-from sim.manifest_stack.attaching import describe_to
-from sim.manifest_stack.opening import data_at_risk, open_manifests, predicted_risks_of
-from sim.manifest_stack.stack import ManifestStack
-from sim.manifest_stack.starting import verification_of
 from sim.report.folders import new_run_directory
-from sim.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown
-from sim.report.stored_files import HISTORY_FILE
 from sim.result import Step
+from sim.stacks.inventory import meant_manifests
+from sim.stacks.saved import active_faults, cluster_state
 from sim.support.gated_output import write_gated
+from sim.support.stored_files import HISTORY_FILE
 from sim.support.wrapping import wrapped
 from sim.verdict import Status
 from sim.verify.cluster.recorder import FAULT_BEGINS

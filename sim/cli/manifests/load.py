@@ -6,14 +6,14 @@ import random
 from collections import Counter
 from dataclasses import replace
 
-from sim.actions.load.journeys import parse_mix
-from sim.actions.load.open_loop import Segment
-from sim.actions.load.samples import LoadReport
 from sim.cli.terminal.spinner import spinner
 from sim.cli.verify.plan import project_of
+from sim.develop.load import flows_of, send_mix
+from sim.develop.opening import open_manifests
+from sim.documented.load.journeys import parse_mix
 from sim.errors import BadInput
-from sim.manifest_stack.load import flows_of, send_mix
-from sim.manifest_stack.opening import open_manifests
+from sim.load.open_loop import Segment
+from sim.load.samples import LoadReport
 from sim.report.printable import printable
 from sim.support.redaction import GATE
 from sim.support.settings.project import find_project

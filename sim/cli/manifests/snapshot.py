@@ -12,25 +12,24 @@ from pathlib import Path
 
 import yaml
 
-from sim.backends.containers.data import freshness
-from sim.backends.containers.data.snapshot_file import SnapshotFile
-from sim.backends.containers.engine import connect
-from sim.backends.containers.inventory import developed_here
-from sim.backends.containers.saved import cluster_state, state
-from sim.backends.containers.saved.checkpoints import take_notes
-from sim.backends.kubernetes.resources import name_of, namespace_of
 from sim.cli.manifests.status import print_workloads
 from sim.cli.manifests.up import free_name, print_note, resume_manifests, start_manifests
 from sim.cli.stack.other_project import require_only_candidate
 from sim.cli.terminal.consent import require_consent
 from sim.cli.terminal.spinner import say, spinner
+from sim.cluster.resources import name_of, namespace_of
+from sim.develop.checkpoints.members import beyond_checkpoints
+from sim.develop.opening import has_stopped, open_manifests
+from sim.develop.saved import load_deployment, save_deployment
+from sim.develop.shared_secrets import with_new_tls_keys
+from sim.develop.snapshot import SavedStack, StackSnapshot, save_snapshot
+from sim.engine.connection import connect
 from sim.errors import BadInput
-from sim.manifest_stack.checkpoints.members import beyond_checkpoints
-from sim.manifest_stack.opening import has_stopped, open_manifests
-from sim.manifest_stack.saved import load_deployment, save_deployment
-from sim.manifest_stack.shared_secrets import with_new_tls_keys
-from sim.manifest_stack.snapshot import SavedStack, StackSnapshot, save_snapshot
 from sim.report.printable import one_line
+from sim.stacks.inventory import developed_here
+from sim.stacks.saved import cluster_state, freshness, state
+from sim.stacks.saved.checkpoints import take_notes
+from sim.stacks.saved.snapshot_file import SnapshotFile
 from sim.verify.sources import Sources
 
 

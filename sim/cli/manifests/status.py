@@ -8,17 +8,17 @@ from itertools import groupby
 
 import click
 
-from sim.backends.containers.data import freshness
-from sim.backends.containers.inventory import meant_manifests
-from sim.backends.containers.saved.checkpoints import take_notes
-from sim.backends.server_rows import ServerRow
 from sim.cli.stack.status_view import FIDELITY_MARKS, fault_warnings
+from sim.develop.stack import OUTDATED, ManifestStack
+from sim.develop.watch.copying import has_copied_files
+from sim.develop.workloads import APPLICATION
+from sim.documented.record import plain
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN
-from sim.manifest_stack.stack import OUTDATED, ManifestStack
-from sim.manifest_stack.watch.copying import has_copied_files
-from sim.manifest_stack.workloads import APPLICATION
-from sim.record import plain
 from sim.report.printable import one_line, printable
+from sim.stacks.inventory import meant_manifests
+from sim.stacks.saved import freshness
+from sim.stacks.saved.checkpoints import take_notes
+from sim.stacks.server_rows import ServerRow
 from sim.support.wrapping import wrapped
 from sim.topology.plan.model import LOOPBACK
 from sim.verdict import Fidelity

@@ -7,12 +7,12 @@ from functools import partial
 
 import click
 
-from sim.backends.containers.saved import cluster_state
 from sim.cli.manifests.up import print_note
 from sim.cli.terminal.consent import require_consent
 from sim.cli.terminal.spinner import spinner
+from sim.develop.resuming import stop_keeping_data
 from sim.errors import BadInput
-from sim.manifest_stack.resuming import stop_keeping_data
+from sim.stacks.saved import cluster_state
 
 
 def stop_stacks(names: Sequence[str], *, yes: bool) -> None:

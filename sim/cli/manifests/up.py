@@ -14,9 +14,6 @@ from typing import Any
 
 import psutil
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.network.taken_ports import require_free
-from sim.backends.containers.saved import cluster_state, state
 from sim.cli.manifests.copied_files import drop_copied_files
 from sim.cli.manifests.status import print_workloads
 from sim.cli.terminal.consent import require_consent
@@ -25,15 +22,18 @@ from sim.cli.verify.command import verify_manifests
 from sim.cli.verify.options import VerifyOptions
 from sim.cli.verify.output import showing_progress
 from sim.cli.verify.plan import Plan, make_plan, with_project_defaults
+from sim.develop.addresses import Ports
+from sim.develop.attaching import attached
+from sim.develop.resuming import resume, settle_files
+from sim.develop.saved import load_deployment
+from sim.develop.stack import ManifestStack
+from sim.develop.starting import started_stack
+from sim.documented.servers.planning.fixed_ports import requested_ports, with_fixed_ports
+from sim.engine.connection import connect
+from sim.engine.network.taken_ports import require_free
 from sim.errors import BadInput
-from sim.manifest_stack.addresses import Ports
-from sim.manifest_stack.attaching import attached
-from sim.manifest_stack.resuming import resume, settle_files
-from sim.manifest_stack.saved import load_deployment
-from sim.manifest_stack.stack import ManifestStack
-from sim.manifest_stack.starting import started_stack
 from sim.report.printable import one_line
-from sim.servers.planning.fixed_ports import requested_ports, with_fixed_ports
+from sim.stacks.saved import cluster_state, state
 from sim.support.settings.project import find_project
 from sim.support.wording import Say
 from sim.support.wrapping import wrapped

@@ -13,20 +13,20 @@ from typing import Any, NoReturn
 
 import click
 
-from sim.backends.containers.saved import cluster_state, state
 from sim.cli.manifests.copied_files import drop_copied_files
 from sim.cli.manifests.status import print_workloads
 from sim.cli.manifests.up import plan_for, stack_name, start_plan
 from sim.cli.terminal.consent import require_consent
 from sim.cli.terminal.spinner import note_output, say, spinner
 from sim.cli.verify.plan import Plan
+from sim.develop.stack import ManifestStack
+from sim.develop.starting import refuse_unreadable
+from sim.develop.watch.copying import Copier
+from sim.develop.watch.routes import Route, Watched, Work
 from sim.errors import BadInput, RigError, SimError, Unreachable
-from sim.manifest_stack.stack import ManifestStack
-from sim.manifest_stack.starting import refuse_unreadable
-from sim.manifest_stack.watch.copying import Copier
-from sim.manifest_stack.watch.routes import Route, Watched, Work
 from sim.manifests.read.streams import is_pipe
 from sim.report.printable import one_line, printable
+from sim.stacks.saved import cluster_state, state
 from sim.support.file_watcher import FileWatcher, with_content
 from sim.support.waiting import poll
 from sim.support.wording import counted, some

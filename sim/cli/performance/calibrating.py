@@ -6,16 +6,16 @@ import secrets
 from collections.abc import Iterable
 from datetime import UTC, datetime
 
-from sim.backends.containers.host_facts import Host
-from sim.checks.capacity.calibration import Calibration
-from sim.checks.capacity.run_calibration import host_words, model_error
-from sim.checks.capacity.stack_model import calibration_from_history
 from sim.checks.operations import RIG_FAULT
 from sim.cli.terminal.spinner import say
 from sim.clock import SystemClock
+from sim.documented.capacity.calibration import Calibration
+from sim.documented.capacity.run_calibration import host_words, model_error
+from sim.documented.capacity.stack_model import calibration_from_history
+from sim.documented.run.scenario_runner import ScenarioRunner
+from sim.engine.host_facts import Host
 from sim.errors import RigError
 from sim.history import History, Observation
-from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence
 from sim.scenarios import capacity_model, judge_capacity_model
 from sim.topology.load import parse_topology
@@ -23,11 +23,11 @@ from sim.topology.load import parse_topology
 
 def calibrate_on(stack: str | None) -> Calibration:
     """Runs one or two minutes of load up to the knee. Raises RigError when the costs could not be measured."""
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.saved import state  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.saved.calibrations import save_calibration  # noqa: PLC0415
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.documented.capacity.saved_calibrations import save_calibration  # noqa: PLC0415
+    from sim.documented.containers.stack import open_stack  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415
+    from sim.stacks.inventory import resolve_stack_id  # noqa: PLC0415
+    from sim.stacks.saved import state  # noqa: PLC0415 - drivers are imported only when needed
 
     found = open_stack(connect(), resolve_stack_id(stack))
     clock = SystemClock()

@@ -10,14 +10,14 @@ from pathlib import Path
 
 import click
 
-from sim.checks.capacity.calibration import Calibration, default_calibration, read_calibration
-from sim.checks.capacity.findings import Finding, findings, unmeasured
-from sim.checks.capacity.forecast import Forecast, Platform
-from sim.checks.capacity.run_calibration import calibration_of_run
-from sim.checks.capacity.stations import deployments
 from sim.cli import options
+from sim.documented.capacity.calibration import Calibration, default_calibration, read_calibration
+from sim.documented.capacity.findings import Finding, findings, unmeasured
+from sim.documented.capacity.forecast import Forecast, Platform
+from sim.documented.capacity.run_calibration import calibration_of_run
+from sim.documented.capacity.stations import deployments
+from sim.documented.report.capacity import document, lines, milliseconds, percent, rate, sources, verdict
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, BadInput
-from sim.report.capacity import document, lines, milliseconds, percent, rate, sources, verdict
 from sim.report.folders import LATEST, find_run
 from sim.topology.load import read_topology_file
 from sim.topology.model import EnvironmentName
@@ -105,7 +105,7 @@ def capacity(
 def _stored_calibration(path: Path | None) -> Calibration:
     if path is not None:
         return calibration_of_run(find_run(path)) if path.is_dir() or path.name == LATEST else read_calibration(path)
-    from sim.backends.containers.saved.calibrations import latest_calibration  # noqa: PLC0415 - imported only when needed
+    from sim.documented.capacity.saved_calibrations import latest_calibration  # noqa: PLC0415 - imported only when needed
 
     kept = latest_calibration()
     return read_calibration(kept) if kept is not None else default_calibration()

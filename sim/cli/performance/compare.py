@@ -10,18 +10,18 @@ import click
 from rich.console import Console
 from rich.text import Text
 
-from sim.backends.preparing import StackOptions
-from sim.checks.comparison.judgement import FEWEST_REPEATS, USUAL_REPEATS, compare
-from sim.checks.comparison.model import LEAST_CHANGE, MUST_SEE, Comparison, Question
-from sim.checks.comparison.runs import read_build
-from sim.checks.judging import exit_code
 from sim.cli import options
 from sim.cli.output_file import write_output
 from sim.cli.performance.compare_builds import BuildComparison, is_build, try_builds
+from sim.documented.backends.preparing import StackOptions
+from sim.documented.checks.judging import exit_code
+from sim.documented.comparison.judgement import FEWEST_REPEATS, USUAL_REPEATS, compare
+from sim.documented.comparison.model import LEAST_CHANGE, MUST_SEE, Comparison, Question
+from sim.documented.comparison.runs import read_build
+from sim.documented.report.comparison import Row, document, heads, render_comparison_junit, rows
+from sim.documented.report.comparison_page import render_comparison_html
+from sim.documented.report.write import JUNIT_FILE, PAGE_FILE
 from sim.errors import BadInput
-from sim.report.comparison import Row, document, heads, render_comparison_junit, rows
-from sim.report.comparison_page import render_comparison_html
-from sim.report.write import JUNIT_FILE, PAGE_FILE
 from sim.topology.model import EnvironmentName
 
 DOCUMENT_FILE = "comparison.json"

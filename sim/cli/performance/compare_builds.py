@@ -9,19 +9,19 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from sim.backends.preparing import StackOptions, check_names, prepare
-from sim.checks.comparison.runs import Build, read_build
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say
 from sim.clock import SystemClock
+from sim.documented.backends.preparing import StackOptions, check_names, prepare
+from sim.documented.comparison.runs import Build, read_build
+from sim.documented.run.execution import Run
+from sim.documented.run.interleaved_runs import AFTER, BEFORE, BuildUnderTest, run_interleaved
+from sim.documented.run.selection import select
+from sim.documented.servers.service.environment import AUTH
 from sim.errors import BadInput
 from sim.report.folders import new_run_directory
-from sim.run.execution import Run
-from sim.run.interleaved_runs import AFTER, BEFORE, BuildUnderTest, run_interleaved
-from sim.run.selection import select
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS, requests_of
-from sim.servers.service.environment import AUTH
 from sim.topology.load import TopologyFile, read_topology_file
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
@@ -74,9 +74,9 @@ def try_builds(before: str, after: str, trial: BuildComparison) -> tuple[Build, 
 
     Raises SimError for wrong input before anything is started.
     """
-    from sim.backends.containers.development.builds import renew, with_plan  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415
+    from sim.documented.containers.builds import renew, with_plan  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.documented.containers.lifecycle import start_stack  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415
 
     document = read_topology_file(trial.wanted.topology_path)
     given = [by_deployment(parse_build(build), document.topology) for build in (before, after)]

@@ -12,24 +12,24 @@ from pathlib import Path
 
 import click
 
-from sim.actions.load.arrivals import customers_needed
-from sim.actions.load.enrolment import enrol
-from sim.actions.load.journeys import MIX, READ_ONLY, lacking, parse_mix, services_of
-from sim.actions.load.limits import DEFAULT_ERROR_PERCENT, LoadLimits, judge_load, requests_of
-from sim.actions.load.open_loop import Segment
-from sim.actions.load.people import People
-from sim.actions.load.samples import LoadReport
-from sim.actions.load.shop_engine import LoadSpec, locust_shop, spare_cores
-from sim.actions.seeding.client import ShopClient, check_gateway, checked_url, new_session, served
-from sim.checks.judging import exit_code
 from sim.cli import options
 from sim.cli.performance.load_summary import document, lines, saturation_note
 from sim.cli.terminal.spinner import Spinner, say, spinner
 from sim.clock import SystemClock
+from sim.documented.checks.judging import exit_code
+from sim.documented.load.arrivals import customers_needed
+from sim.documented.load.enrolment import enrol
+from sim.documented.load.journeys import MIX, READ_ONLY, lacking, parse_mix, services_of
+from sim.documented.load.limits import DEFAULT_ERROR_PERCENT, LoadLimits, judge_load, requests_of
+from sim.documented.load.people import People
+from sim.documented.load.shop_engine import LoadSpec, locust_shop, spare_cores
+from sim.documented.seeding.client import ShopClient, check_gateway, checked_url, new_session, served
+from sim.documented.servers.gateway.client import UrlGateway
 from sim.errors import EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, BadInput
-from sim.servers.gateway.client import UrlGateway
+from sim.load.open_loop import Segment
+from sim.load.samples import LoadReport
+from sim.support.quantities import parse_duration_s
 from sim.support.whole_files import write_whole
-from sim.topology.quantities import parse_duration_s
 
 _MOST_REQUESTS = 2_000_000
 _DEFAULT_RATE_PER_S, _WARM_UP_S = 20.0, 3.0
@@ -169,7 +169,7 @@ def _segment(rate: float, duration: str) -> Segment:
 
 
 def _stack_of_manifests(stack: str | None) -> str | None:
-    from sim.backends.containers.inventory import meant_manifests  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.stacks.inventory import meant_manifests  # noqa: PLC0415 - drivers are imported only when needed
 
     return meant_manifests(stack)
 
@@ -287,9 +287,9 @@ def _duration_s(text: str) -> float:
 
 def _of_stack(stack: str | None) -> _Gateway:
     """The stack's gateway. Raises BadInput when none is running."""
-    from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.documented.containers.stack import open_stack  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.stacks.inventory import resolve_stack_id  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     states = found.engine.states()

@@ -6,9 +6,9 @@ import textwrap
 from collections.abc import Iterator
 from dataclasses import asdict
 
-from sim.actions.load.limits import LoadVerdict
-from sim.actions.load.samples import Kind, LoadReport
 from sim.checks.statistics.load_history import CPU_SHARE, LATE_BOUND_S, UNSENT_SHARE
+from sim.documented.load.limits import LoadVerdict
+from sim.load.samples import Kind, LoadReport
 from sim.verdict import Status
 
 _SHARES = (0.5, 0.9, 0.95, 0.99, 0.999)

@@ -9,32 +9,32 @@ from pathlib import Path
 
 import click
 
-from sim.backends.preparing import StackOptions, available_kinds, planner
-from sim.checks.comparison.runs import Repeat, run_folders
 from sim.cli import options
 from sim.cli.audit import audit_manifests, audit_rendered
 from sim.cli.output_file import write_output
 from sim.cli.runs.known_scenarios import known_scenarios
 from sim.cli.terminal.spinner import say
+from sim.documented.backends.preparing import StackOptions, available_kinds, planner
+from sim.documented.comparison.runs import Repeat, run_folders
+from sim.documented.record import RECORD_FILE, read_record
+from sim.documented.render.documented import documented_images
+from sim.documented.report.checklist.boxes import BOXES, Phase
+from sim.documented.report.checklist.evidence import Evidence, State, tick
+from sim.documented.report.checklist.text import checklist_text
+from sim.documented.report.checklist_page import render_checklist_html
+from sim.documented.report.summary import in_memory
+from sim.documented.run.expectation import tests_promise
+from sim.documented.run.selection import applicable, select
+from sim.documented.topology.promises import GivenUp, given_up
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
-from sim.manifests.render.documented import documented_images
-from sim.record import RECORD_FILE, read_record
-from sim.report.checklist.boxes import BOXES, Phase
-from sim.report.checklist.evidence import Evidence, State, tick
-from sim.report.checklist.text import checklist_text
-from sim.report.checklist_page import render_checklist_html
 from sim.report.printable import printable
-from sim.report.stored_files import TOPOLOGY_FILE
-from sim.report.summary import in_memory
-from sim.run.expectation import tests_promise
-from sim.run.selection import applicable, select
 from sim.scenario import Scenario
+from sim.support.quantities import parse_duration_s
+from sim.support.stored_files import TOPOLOGY_FILE
 from sim.topology.load import load_topology, read_topology_file
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import chosen_environment
 from sim.topology.plan.model import ServerKind
-from sim.topology.promises import GivenUp, given_up
-from sim.topology.quantities import parse_duration_s
 
 _ANY_SUBNET = "10.0.0.0/24"
 _GOING_LIVE = "production"

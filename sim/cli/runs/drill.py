@@ -11,28 +11,28 @@ from pathlib import Path
 import click
 from rich.console import Console
 
-from sim.backends.preparing import StackOptions
-from sim.backends.table import BACKENDS
-from sim.checks.judging import exit_code
 from sim.cli import options
 from sim.cli.runs.run_view import DRILLS, run_output
 from sim.cli.runs.runtime import runtime_option
 from sim.cli.terminal.spinner import say
+from sim.documented.backends.preparing import StackOptions
+from sim.documented.backends.table import BACKENDS
+from sim.documented.checks.judging import exit_code
+from sim.documented.record import RECORD_FILE, Record, read_record
+from sim.documented.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown, runbook
+from sim.documented.report.summary import in_memory
+from sim.documented.report.terminal import print_record
+from sim.documented.report.write import PAGE_FILE
+from sim.documented.run.expectation import Accepted
+from sim.documented.run.pipeline import RunRequest, run_scenarios
+from sim.documented.run.selection import select
 from sim.errors import BadInput
 from sim.history import last_attempt, read_history
-from sim.record import RECORD_FILE, Record, read_record
 from sim.report.printable import shortened
-from sim.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown, runbook
-from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE, read_text
-from sim.report.summary import in_memory
-from sim.report.terminal import print_record
-from sim.report.write import PAGE_FILE
-from sim.run.expectation import Accepted
-from sim.run.pipeline import RunRequest, run_scenarios
-from sim.run.selection import select
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS, scenarios_for
 from sim.support.gated_output import write_gated
+from sim.support.stored_files import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.support.wrapping import wrapped
 from sim.topology.load import parse_topology, read_topology_file
 from sim.topology.programs import GATEWAY_KEY
@@ -94,7 +94,7 @@ def drill(
 
     On a stack of sim up PATH the drills are those of sim verify: sim drill kill rabbitmq.
     """
-    from sim.backends.containers.inventory import meant_manifests  # noqa: PLC0415 - slow to load
+    from sim.stacks.inventory import meant_manifests  # noqa: PLC0415 - slow to load
 
     if stack and (runtime != "docker" or options.names_topology()):
         what = "--topology" if runtime == "docker" else f"--runtime {runtime}"

@@ -11,17 +11,17 @@ from pathlib import Path
 import click
 from rich.console import Console
 
-from sim.checks.judging import exit_code, judge_run, same_result
-from sim.checks.merging import ShardFolder, check_mergeable, merge
 from sim.cli.runs.known_scenarios import known_scenarios, scenarios_option
-from sim.record import RECORD_FILE, Record, ScenarioResult, plain, read_record
+from sim.documented.checks.judging import exit_code, judge_run, same_result
+from sim.documented.checks.merging import ShardFolder, check_mergeable, merge
+from sim.documented.record import RECORD_FILE, Record, ScenarioResult, plain, read_record
+from sim.documented.report.merged import write_merged
+from sim.documented.report.terminal import print_record
+from sim.documented.report.write import PAGE_FILE
 from sim.report.folders import find_run
-from sim.report.merged import write_merged
-from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE, read_text
-from sim.report.terminal import print_record
-from sim.report.write import PAGE_FILE
 from sim.scenario import Scenario
 from sim.scenarios import scenarios_for
+from sim.support.stored_files import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.support.wording import some
 from sim.topology.load import parse_topology
 

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import click
 
-from sim.checks.judging import exit_code
 from sim.cli.verify.output import print_report
+from sim.documented.checks.judging import exit_code
 from sim.errors import EXIT_INTERRUPTED, BadInput, RigError
 from sim.report.folders import new_run_directory, point_latest
 from sim.report.printable import one_line

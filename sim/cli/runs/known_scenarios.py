@@ -12,8 +12,8 @@ from typing import Any, TypeVar
 
 import click
 
+from sim.documented.run.own_scenarios import with_located_errors
 from sim.errors import BadInput
-from sim.run.own_scenarios import with_located_errors
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS, scenarios_for
 from sim.support.user_code import UserCode, error_text

@@ -11,7 +11,7 @@ import click
 from sim.cli import options
 from sim.cli.runs.known_scenarios import known_scenarios, scenarios_option
 from sim.cli.terminal.fitting import fit_to_terminal
-from sim.run.selection import select
+from sim.documented.run.selection import select
 from sim.scenario import Scenario
 from sim.topology.load import read_topology_file
 

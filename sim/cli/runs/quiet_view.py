@@ -11,9 +11,9 @@ from sim.checks.operations import WAITING
 from sim.cli.runs.verdict_lines import attempt_line, progress_of, verdict_lines
 from sim.cli.terminal.progress import PlainProgress, console
 from sim.cli.terminal.spinner import Spinner, say, spinner
+from sim.documented.run.execution import Output
+from sim.documented.run.live_verdict import VerdictUpdate
 from sim.history import ATTEMPT_MARK, Observation
-from sim.run.execution import Output
-from sim.run.live_verdict import VerdictUpdate
 from sim.scenario import Scenario
 from sim.support.wording import counted, some
 from sim.verdict import Status

@@ -10,10 +10,6 @@ import click
 from rich.console import Console
 
 from sim import acceptance
-from sim.backends.kubernetes.shared.backend import NamedContext
-from sim.backends.kubernetes.shared.limits import Limits
-from sim.backends.preparing import StackOptions
-from sim.checks.judging import exit_code
 from sim.cli import context_options, options
 from sim.cli.grouped_help import GroupedHelp
 from sim.cli.runs.known_scenarios import given_folders, known_scenarios, scenarios_option
@@ -21,16 +17,20 @@ from sim.cli.runs.quiet_view import quiet_output
 from sim.cli.runs.run_view import run_output
 from sim.cli.runs.runtime import runtime_option
 from sim.cli.terminal.spinner import is_animated, say
+from sim.cluster.shared.limits import Limits
+from sim.documented.backends.preparing import StackOptions
+from sim.documented.checks.judging import exit_code
+from sim.documented.kubernetes.shared.backend import NamedContext
+from sim.documented.record import LeftOut
+from sim.documented.report.summary import leaves_verdict_to_others
+from sim.documented.report.terminal import print_record
+from sim.documented.report.write import PAGE_FILE
+from sim.documented.run.execution import Keep
+from sim.documented.run.expectation import Accepted
+from sim.documented.run.pipeline import RunRequest, run_scenarios
+from sim.documented.run.policy_options import given_policies
+from sim.documented.run.selection import lasting, on_nodes_of_the_target, select
 from sim.errors import BadInput
-from sim.record import LeftOut
-from sim.report.summary import leaves_verdict_to_others
-from sim.report.terminal import print_record
-from sim.report.write import PAGE_FILE
-from sim.run.execution import Keep
-from sim.run.expectation import Accepted
-from sim.run.pipeline import RunRequest, run_scenarios
-from sim.run.policy_options import given_policies
-from sim.run.selection import lasting, on_nodes_of_the_target, select
 from sim.scenario import Scenario
 from sim.scenarios import coverage
 from sim.support.shard_choice import ShardChoice

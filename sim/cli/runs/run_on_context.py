@@ -6,14 +6,14 @@ from collections import Counter
 
 import click
 
-from sim.backends.effects import Effect
-from sim.backends.kubernetes.api import Context, KubernetesApi
-from sim.backends.kubernetes.shared.backend import NamedContext
-from sim.backends.kubernetes.shared.preview import own_objects
-from sim.backends.kubernetes.shared.stack import ACTIVITIES, namespaces_of
 from sim.cli import context_options
-from sim.run.pipeline import RunRequest, selection_for
+from sim.cluster.api import Context, KubernetesApi
+from sim.cluster.shared.preview import own_objects
+from sim.documented.kubernetes.shared.backend import NamedContext
+from sim.documented.kubernetes.shared.stack import ACTIVITIES, namespaces_of
+from sim.documented.run.pipeline import RunRequest, selection_for
 from sim.scenario import Scenario
+from sim.stacks.effects import Effect
 from sim.topology.load import read_topology_file
 
 _DOES = {

@@ -11,9 +11,9 @@ from sim.cli.runs.drill_view import LiveView, PlainView
 from sim.cli.runs.verdict_lines import attempt_line, verdict_lines
 from sim.cli.terminal.progress import LiveProgress, PlainProgress, announce, console, is_live, startup_progress
 from sim.cli.terminal.spinner import Spinner, is_animated, say
+from sim.documented.run.execution import Output
+from sim.documented.run.live_verdict import VerdictUpdate
 from sim.history import ATTEMPT_MARK, Observation
-from sim.run.execution import Output
-from sim.run.live_verdict import VerdictUpdate
 from sim.scenario import Scenario
 
 DRILLS = "failover"

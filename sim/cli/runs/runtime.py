@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from sim.backends.table import runtimes
+from sim.documented.backends.table import runtimes
 from sim.errors import BadInput
 
 

@@ -10,10 +10,10 @@ from textwrap import wrap
 
 import click
 
+from sim.documented.report.summary import KNOWN
+from sim.documented.run.live_verdict import LiveVerdict, VerdictUpdate
 from sim.history import Observation
 from sim.report.printable import one_line
-from sim.report.summary import KNOWN
-from sim.run.live_verdict import LiveVerdict, VerdictUpdate
 from sim.support.contention import MOST_ATTEMPTS
 from sim.verdict import Status
 

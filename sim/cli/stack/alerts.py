@@ -13,7 +13,7 @@ from sim.cli import options
 from sim.errors import BadInput
 
 if TYPE_CHECKING:
-    from sim.servers.alert_sink.client import SentMessage
+    from sim.documented.servers.alert_sink.client import SentMessage
 
 _CHANNELS = {"email": "Mail", "slack": "Slack message", "webhook": "Webhook call"}
 
@@ -35,11 +35,11 @@ def alerts(*, name: str | None, stack: str | None, last: int, as_json: bool) -> 
 
     Alertmanager's receivers are stand-ins for e-mail, Slack and a webhook inside the stack: nothing is sent outside.
     """
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
     from sim.cli.dashboard.boards import any_prometheus  # noqa: PLC0415 - drivers are imported only when needed
     from sim.cli.dashboard.problems import alert_sources  # noqa: PLC0415
+    from sim.documented.containers.stack import open_stack  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415
+    from sim.stacks.inventory import resolve_stack_id  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     if not (found.plan.of_kind("prometheus") and found.plan.of_kind("alert-sink")):
@@ -82,8 +82,8 @@ def message_text(message: SentMessage) -> str:
 
 def _fields(message: SentMessage) -> Mapping[str, str]:
     """Returns its parts as text that is safe to print."""
+    from sim.documented.servers.alert_sink.reading import to_plain_text  # noqa: PLC0415
     from sim.report.printable import one_line, printable  # noqa: PLC0415
-    from sim.servers.alert_sink.reading import to_plain_text  # noqa: PLC0415
 
     return {
         "receiver": one_line(message.receiver),

@@ -5,13 +5,12 @@ from __future__ import annotations
 from contextlib import suppress
 from pathlib import Path
 
-from sim.backends.containers.data import freshness
-from sim.backends.containers.inventory import meant_manifests
-from sim.backends.containers.saved import checkpoints, cluster_state
 from sim.cli.terminal.spinner import say, spinner
 from sim.errors import BadInput, RigError
+from sim.stacks.inventory import meant_manifests
+from sim.stacks.saved import checkpoints, cluster_state, freshness
+from sim.support.locks import lock, try_lock
 from sim.support.wrapping import wrapped
-from sim.testing.locks import lock, try_lock
 
 
 def await_test_run(stack: str | None) -> None:

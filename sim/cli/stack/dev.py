@@ -18,8 +18,8 @@ from sim.errors import BadInput, RigError
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from sim.backends.containers.development.local_service import Place
-    from sim.backends.containers.live_stack import LiveStack
+    from sim.stacks.development.local_service import Place
+    from sim.stacks.live_stack import LiveStack
     from sim.topology.plan.model import ServerSpec
 
 
@@ -61,10 +61,10 @@ def dev(
     sim dev orders --command 'uvicorn orders:app --port $PORT' --watch src
     sim dev worker --command './worker -c $SIM_FILES/etc/app/config.yaml'
     """  # noqa: D301 - the control character makes click keep the line breaks below it
-    from sim.backends.containers.development.local_output import copied_to, output_file
-    from sim.backends.containers.development.local_program import LISTENS_WITHIN_S, LocalProgram, source_watcher
-    from sim.backends.containers.development.local_service import reserved
-    from sim.backends.containers.saved.active_faults import is_replaced
+    from sim.stacks.development.local_output import copied_to, output_file
+    from sim.stacks.development.local_program import LISTENS_WITHIN_S, LocalProgram, source_watcher
+    from sim.stacks.development.local_service import reserved
+    from sim.stacks.saved.active_faults import is_replaced
     from sim.testing.any_stack import open_meant
 
     found = open_meant(stack)
@@ -97,12 +97,12 @@ def dev(
 
 def _replaceable_pods(stack: LiveStack, service: str) -> Sequence[ServerSpec]:
     """Raises BadInput."""
-    from sim.manifest_stack.opening import runs_manifests
+    from sim.develop.opening import runs_manifests
     from sim.topology.plan.resolver import pods_called, server_called
 
     server = server_called(service, stack.plan_with_jobs)
     if runs_manifests(stack):
-        from sim.manifest_stack.local_process import require_replaceable
+        from sim.develop.local_process import require_replaceable
 
         require_replaceable(stack, server.app)
         return [pod for pod in stack.plan.servers if pod.app == server.app]
@@ -118,13 +118,13 @@ def _replaceable_pods(stack: LiveStack, service: str) -> Sequence[ServerSpec]:
 def _prepare_place(
     stack: LiveStack, pods: Sequence[ServerSpec], port: int | None, undo: ExitStack, *, yes: bool
 ) -> Place:
-    from sim.backends.containers.development.local_service import Place, free_port
-    from sim.backends.containers.development.relay_container import in_place_of
-    from sim.manifest_stack.opening import data_at_risk, runs_manifests
-    from sim.servers.planning.connections import service_variables
+    from sim.develop.opening import data_at_risk, runs_manifests
+    from sim.documented.containers.relay_container import in_place_of
+    from sim.documented.servers.planning.connections import service_variables
+    from sim.stacks.development.local_service import Place, free_port
 
     if runs_manifests(stack):
-        from sim.manifest_stack.local_process import place_of
+        from sim.develop.local_process import place_of
 
         require_consent("Replacing the pods", data_at_risk(stack, "rollout", [pods[0].name]), yes=yes)
         return undo.enter_context(place_of(stack, pods, port, say))

@@ -60,7 +60,7 @@ def env(*, name: str | None, stack: str | None, output_format: str) -> None:
     sim env                       all servers, with admin accounts
     eval "$(sim env orders --format shell)"
     """  # noqa: D301 - the control character makes click keep the line breaks below it
-    from sim.backends.containers.inventory import meant_manifests  # noqa: PLC0415 - slow to load
+    from sim.stacks.inventory import meant_manifests  # noqa: PLC0415 - slow to load
 
     own = meant_manifests(stack)
     variables = _of_manifests(own, name) if own else _of_documented(stack, name)
@@ -69,7 +69,7 @@ def env(*, name: str | None, stack: str | None, output_format: str) -> None:
 
 
 def _of_manifests(stack_id: str, name: str | None) -> Mapping[str, str]:
-    from sim.manifest_stack.opening import open_manifests  # noqa: PLC0415
+    from sim.develop.opening import open_manifests  # noqa: PLC0415
 
     stack = open_manifests(stack_id)
     local = stack.variables()
@@ -80,14 +80,10 @@ def _of_manifests(stack_id: str, name: str | None) -> Mapping[str, str]:
 
 
 def _of_documented(stack: str | None, name: str | None) -> Mapping[str, str]:
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.inventory import published_ports, resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.saved import state  # noqa: PLC0415
-    from sim.servers.planning.connections import (  # noqa: PLC0415 - drivers are imported only when needed
-        server_variables,
-        service_variables,
-        stack_variables,
-    )
+    from sim.documented.servers.planning.connections import server_variables, service_variables, stack_variables  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.engine.connection import connect  # noqa: PLC0415
+    from sim.stacks.inventory import published_ports, resolve_stack_id  # noqa: PLC0415
+    from sim.stacks.saved import state  # noqa: PLC0415
     from sim.topology.plan.resolver import server_called  # noqa: PLC0415
 
     client = connect()

@@ -12,21 +12,21 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from sim.actions.faults.by_hand import context_on
-from sim.actions.faults.table import ALL_FAULTS, FAULTS, FaultRequest, kind_of, make_fault, servers_hit
 from sim.checks.operations import FAULT
 from sim.cli import options
 from sim.cli.terminal.consent import require_consent, yes_option
 from sim.cli.terminal.spinner import say
 from sim.clock import SystemClock
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
+from sim.faults.by_hand import context_on
+from sim.faults.table import ALL_FAULTS, FAULTS, FaultRequest, kind_of, make_fault, servers_hit
+from sim.support.quantities import parse_duration_s, parse_memory_bytes
 from sim.topology.load import parse_topology
-from sim.topology.quantities import parse_duration_s, parse_memory_bytes
 
 if TYPE_CHECKING:
-    from sim.backends.containers.live_stack import LiveStack
-    from sim.backends.undo import ActiveFault
     from sim.history import Observation
+    from sim.stacks.live_stack import LiveStack
+    from sim.stacks.undo import ActiveFault
 
 
 @click.group()
@@ -46,8 +46,8 @@ def fault() -> None:
 @options.json_option
 def list_faults(*, stack: str | None, as_json: bool) -> None:
     """List the kinds of fault, and the active faults of one stack or of all."""
-    from sim.backends.containers.inventory import meant_manifests, resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.saved import active_faults, cluster_state, state  # noqa: PLC0415 - slow to load
+    from sim.stacks.inventory import meant_manifests, resolve_stack_id  # noqa: PLC0415
+    from sim.stacks.saved import active_faults, cluster_state, state  # noqa: PLC0415 - slow to load
 
     every = (*state.remembered(), *filter(cluster_state.has_manifests, cluster_state.remembered()))
     stacks = (meant_manifests(stack) or resolve_stack_id(stack),) if stack else every
@@ -158,11 +158,11 @@ def inject(
     **measures: float | None,
 ) -> None:
     """Inject a fault, and print its observed effect. A TARGET is a pod, application, service, kind or zone."""
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.saved import state  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.stack import open_and_heal_stack  # noqa: PLC0415
-    from sim.backends.containers.watchdog import start_watchdog  # noqa: PLC0415
-    from sim.manifest_stack.opening import data_at_risk, faults_of  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.develop.opening import data_at_risk, faults_of  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.documented.containers.stack import open_and_heal_stack  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415
+    from sim.stacks.saved import state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.stacks.watchdog import start_watchdog  # noqa: PLC0415
     from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
 
     given = {_key(key): value for key, value in measures.items() if value is not None}
@@ -228,7 +228,7 @@ def _ready(stack: LiveStack) -> Callable[[str], bool]:
 @options.stack_option
 def heal(*, targets: tuple[str, ...], everything: bool, stack: str | None) -> None:
     """Heal the active faults of the TARGETs, named as for inject, and wait until the servers are ready."""
-    from sim.backends.containers.saved import active_faults, state  # noqa: PLC0415 - slow to load
+    from sim.stacks.saved import active_faults, state  # noqa: PLC0415 - slow to load
     from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
 
     if bool(targets) == everything:

@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING
 import click
 
 from sim.cli import options
+from sim.documented.servers.kinds import TRACED_KINDS
 from sim.errors import BadInput
-from sim.servers.kinds import TRACED_KINDS
 from sim.servers.protocols.log_protocol import LEVELS, at_least, in_order, level_of
 from sim.support.redaction import GATE
 
 if TYPE_CHECKING:
-    from sim.backends.containers.live_stack import LiveStack
-    from sim.backends.containers.output.log_streams import LogLine
     from sim.servers.protocols.log_protocol import LogEntry, LogStore
+    from sim.stacks.live_stack import LiveStack
+    from sim.stacks.log_streams import LogLine
     from sim.topology.plan.model import Plan
 
 _COLOURS = ("cyan", "yellow", "green", "magenta", "blue", "bright_cyan", "bright_yellow", "bright_green")
@@ -51,9 +51,9 @@ def logs(
     The trace ID is in the traceparent header and in the body of every error; sim trace ID shows how long each part
     of that request took. Secrets are redacted.
     """
-    from sim.backends.containers.development.local_output import output_file  # noqa: PLC0415
-    from sim.backends.containers.output.log_streams import follow_logs, merge_logs, now_s  # noqa: PLC0415
-    from sim.servers.kinds import trace_stores  # noqa: PLC0415
+    from sim.documented.servers.kinds import trace_stores  # noqa: PLC0415
+    from sim.stacks.development.local_output import output_file  # noqa: PLC0415
+    from sim.stacks.log_streams import follow_logs, merge_logs, now_s  # noqa: PLC0415
     from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
 
     if trace is not None and not trace.strip():
@@ -84,7 +84,7 @@ def logs(
 
 
 def _age_s(text: str) -> float:
-    from sim.topology.quantities import parse_duration_s  # noqa: PLC0415
+    from sim.support.quantities import parse_duration_s  # noqa: PLC0415
 
     try:
         age_s = parse_duration_s(text)
@@ -108,7 +108,7 @@ def _collected_lines(
     found: LiveStack, servers: Sequence[str], *, named: bool, since_s: float | None, tail: int | None
 ) -> tuple[Iterable[LogLine], Iterable[LogLine]]:
     """The lines that the log agent collected, and those that it will. Without a name also of pods that are gone."""
-    from sim.backends.containers.output.log_streams import LogLine, stack_remains  # noqa: PLC0415
+    from sim.stacks.log_streams import LogLine, stack_remains  # noqa: PLC0415
 
     agents = found.plan.of_kind("log-agent")
     if not agents:

@@ -6,9 +6,9 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-from sim.backends.containers.saved import cluster_state, state
 from sim.cli.terminal.consent import require_consent
 from sim.errors import BadInput
+from sim.stacks.saved import cluster_state, state
 from sim.support.settings.project import STACK_VARIABLE, default_stack, find_project, other_manifests
 
 

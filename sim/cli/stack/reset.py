@@ -9,18 +9,18 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from sim.backends.containers.resuming import has_stopped_parts
-from sim.backends.containers.stack import DocumentedStack
-from sim.backends.reset_report import FILES, LIMITS, POLICIES, SETTINGS
 from sim.cli import options
 from sim.cli.terminal.consent import yes_option
 from sim.cli.terminal.spinner import say, spinner
+from sim.documented.containers.resuming import has_stopped_parts
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.record import plain
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput, NotReady
-from sim.record import plain
+from sim.stacks.reset_report import FILES, LIMITS, POLICIES, SETTINGS
 from sim.support.wrapping import wrapped
 
 if TYPE_CHECKING:
-    from sim.backends.reset_report import Reset, Restored
+    from sim.stacks.reset_report import Reset, Restored
 
 _SHOWN = 6
 _INITIAL_STATE = "its initial state"
@@ -58,13 +58,12 @@ def reset(context: click.Context, *, stack: str | None, yes: bool, as_json: bool
     A stack of sim up PATH returns to the files of its first start, and its pods restart. If a test run has not given
     your data back, it returns to that instead. Right after an interrupted save, it only finishes that.
     """
-    from sim.backends.containers.data import freshness  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.inventory import meant_manifests  # noqa: PLC0415
-    from sim.backends.containers.saved import state  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.saved.checkpoints import take_notes  # noqa: PLC0415
     from sim.cli.stack.other_project import require_only_candidate, require_own_stack  # noqa: PLC0415
     from sim.cli.stack.resuming import resume_stack  # noqa: PLC0415
-    from sim.manifest_stack.opening import has_stopped, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.develop.opening import has_stopped, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.stacks.inventory import meant_manifests  # noqa: PLC0415
+    from sim.stacks.saved import freshness, state  # noqa: PLC0415
+    from sim.stacks.saved.checkpoints import take_notes  # noqa: PLC0415
     from sim.testing.any_stack import meant_stack, open_meant  # noqa: PLC0415 - drivers are imported only when needed
 
     require_only_candidate("sim reset", meant_stack(stack), is_named=bool(stack))
@@ -98,10 +97,9 @@ def reset(context: click.Context, *, stack: str | None, yes: bool, as_json: bool
 
 def _finish_interrupted_save(stack_id: str, *, as_json: bool) -> None:
     """Exits if there was one. Whoever resets next wants the stack back, and has not meant to give up its data."""
-    from sim.backends.containers.data import freshness  # noqa: PLC0415
-    from sim.backends.containers.saved import restarts, state  # noqa: PLC0415 - drivers are imported only when needed
     from sim.cli.manifests.status import print_workloads  # noqa: PLC0415
     from sim.cli.manifests.up import resume_manifests  # noqa: PLC0415
+    from sim.stacks.saved import freshness, restarts, state  # noqa: PLC0415
 
     restart = restarts.load(stack_id)
     if not restart or not restart.keeps_data or restart.waits_for_up or restart.failure or state.owner_alive(stack_id):

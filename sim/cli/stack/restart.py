@@ -24,10 +24,10 @@ def restart(*, names: tuple[str, ...], stack: str | None, yes: bool) -> None:
     sim restart orders                 the service's pods, one after the other
     sim restart redis products-service-mysql
     """  # noqa: D301 - the control character makes click keep the line breaks below it
-    from sim.backends.containers.pod.restarting import restart as restart_server  # noqa: PLC0415
-    from sim.backends.containers.saved import state  # noqa: PLC0415
-    from sim.manifest_stack.opening import data_at_risk, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.servers.kinds import KINDS  # noqa: PLC0415
+    from sim.develop.opening import data_at_risk, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.documented.containers.pod.restarting import restart as restart_server  # noqa: PLC0415
+    from sim.documented.servers.kinds import KINDS  # noqa: PLC0415
+    from sim.stacks.saved import state  # noqa: PLC0415
     from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
     from sim.topology.plan.resolver import pods_called  # noqa: PLC0415 - drivers are imported only when needed
 

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from sim.backends.containers.inventory import has_stopped_pods
-from sim.backends.containers.resuming import Resumed, resume
-from sim.backends.containers.saved import state
-from sim.backends.containers.stack import DocumentedStack
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say, spinner
+from sim.documented.containers.resuming import Resumed, resume
+from sim.documented.containers.stack import DocumentedStack
 from sim.errors import RigError, SimError
+from sim.stacks.inventory import has_stopped_pods
+from sim.stacks.saved import state
 from sim.support.hints import for_stack
+from sim.support.locks import lock, try_lock
 from sim.support.wording import counted
-from sim.testing.locks import lock, try_lock
 
 _OTHER_RESUME_S = 1200.0
 

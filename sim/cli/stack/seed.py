@@ -10,16 +10,16 @@ from dataclasses import dataclass
 
 import click
 
-from sim.actions.seeding.client import ShopClient, check_gateway, checked_url, new_session, served
-from sim.actions.seeding.fill import Outcome, Progress, fill
-from sim.actions.seeding.generate import MOST_PRODUCTS, generate
-from sim.actions.seeding.shop import SERVICES, part_for
 from sim.cli import options
 from sim.cli.terminal.progress import console, is_live
 from sim.cli.terminal.spinner import spinner
 from sim.clock import SystemClock
+from sim.documented.seeding.client import ShopClient, check_gateway, checked_url, new_session, served
+from sim.documented.seeding.fill import Outcome, Progress, fill
+from sim.documented.seeding.generate import MOST_PRODUCTS, generate
+from sim.documented.seeding.shop import SERVICES, part_for
+from sim.documented.servers.service.environment import AUTH
 from sim.errors import BadInput
-from sim.servers.service.environment import AUTH
 from sim.support.redaction import GATE
 
 _LARGEST_SEED = 2**63 - 1
@@ -112,9 +112,9 @@ def _at_url(url: str, email: str | None, password: str | None) -> GatewayLogin:
 
 def _of_stack(stack: str | None, email: str | None, password: str | None) -> GatewayLogin:
     """The gateway and login of a stack; given values override the stack's own. Raises BadInput without a gateway."""
-    from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.documented.containers.stack import open_stack  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.stacks.inventory import resolve_stack_id  # noqa: PLC0415
 
     found = open_stack(connect(), resolve_stack_id(stack))
     gateways = [server for server in found.plan.servers if server.kind == "gateway"]

@@ -18,7 +18,7 @@ def client_command(
     server: ServerSpec, secrets: Mapping[str, str], *, administrator: bool
 ) -> tuple[tuple[str, ...], dict[str, str]]:
     """The command line and environment of the client for this kind of server."""
-    from sim.servers.kinds import KINDS  # noqa: PLC0415
+    from sim.documented.servers.kinds import KINDS  # noqa: PLC0415
 
     terminal = KINDS[server.kind].terminal
     if terminal:
@@ -55,10 +55,10 @@ def shell(
 
     The exit code is the program's own.
     """  # noqa: D301 - the control character makes click keep the line breaks below it
-    from sim.backends.containers.container.terminal import attach_terminal  # noqa: PLC0415
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.labels import container_name  # noqa: PLC0415
-    from sim.manifest_stack.opening import runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.develop.opening import runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.engine.connection import connect  # noqa: PLC0415
+    from sim.engine.container.terminal import attach_terminal  # noqa: PLC0415
+    from sim.engine.labels import container_name  # noqa: PLC0415
     from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
     from sim.topology.plan.resolver import server_called  # noqa: PLC0415 - drivers are imported only when needed
 
@@ -66,7 +66,7 @@ def shell(
     client = connect()
     found = open_meant(stack)
     if runs_manifests(found):
-        from sim.manifest_stack.shell import run_shell  # noqa: PLC0415
+        from sim.develop.shell import run_shell  # noqa: PLC0415
 
         context.exit(run_shell(found, name, program, arguments, administrator=administrator))
     server = server_called(name, found.plan)

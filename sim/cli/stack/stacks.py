@@ -15,15 +15,15 @@ from sim.cli.terminal.spinner import spinner
 from sim.errors import SimError
 
 if TYPE_CHECKING:
-    from sim.backends.interface import Backend, StackSummary
+    from sim.documented.backends.interface import Backend, StackSummary
 
 
 @click.command("ls")
 @options.json_option
 def list_stacks(*, as_json: bool) -> None:
     """List the stacks and clusters that are up on this machine."""
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.table import BACKENDS  # noqa: PLC0415
+    from sim.documented.backends.table import BACKENDS  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415
 
     connect()
     options.mind_borrowed_stacks(None, warns=True)
@@ -45,10 +45,10 @@ def list_stacks(*, as_json: bool) -> None:
 
 def _with_workloads(summary: StackSummary) -> StackSummary:
     """A stack of ``sim up PATH`` that runs counts its pods, not its cluster's programs."""
-    from sim.backends.containers.saved.cluster_state import developed_in  # noqa: PLC0415
+    from sim.stacks.saved.cluster_state import developed_in  # noqa: PLC0415
 
     if developed_in(summary.stack) and summary.running == summary.servers:
-        from sim.manifest_stack.stack import ManifestStack  # noqa: PLC0415
+        from sim.develop.stack import ManifestStack  # noqa: PLC0415
 
         with suppress(SimError):
             states = list(ManifestStack(summary.stack).engine.states().values())
@@ -64,10 +64,10 @@ def _with_workloads(summary: StackSummary) -> StackSummary:
 def down(*, stack: str | None, everything: bool, keep_data: bool, yes: bool) -> None:
     """Remove a stack or a cluster: its containers, network, volumes and credentials."""
     with spinner("connecting to the engine"):
-        from sim.backends.containers.engine import connect  # noqa: PLC0415
-        from sim.backends.containers.inventory import meant_cluster, resolve_stack_id  # noqa: PLC0415
-        from sim.backends.table import BACKENDS  # noqa: PLC0415
         from sim.cli.stack.other_project import require_only_candidate, require_own_stack  # noqa: PLC0415
+        from sim.documented.backends.table import BACKENDS  # noqa: PLC0415
+        from sim.engine.connection import connect  # noqa: PLC0415
+        from sim.stacks.inventory import meant_cluster, resolve_stack_id  # noqa: PLC0415
 
         connect()
     owners = {name: backend for backend in BACKENDS.values() for name in backend.stacks()}
@@ -98,11 +98,11 @@ def remove_stack(backend: Backend, name: str) -> None:
 @click.option("--all", "everything", is_flag=True, help="Also stacks that were kept or are in use.")
 def sweep(*, everything: bool) -> None:
     """Remove what killed sim processes left behind: everything with the label sim.stack and no running owner."""
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.saved import state  # noqa: PLC0415
-    from sim.backends.containers.stack import heal_if_unowned  # noqa: PLC0415
-    from sim.backends.containers.sweeping import Swept, forget_vanished, orphans, stacks_present, sweep_all  # noqa: PLC0415
-    from sim.backends.images.leftovers import remove_finished_tasks  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.documented.containers.stack import heal_if_unowned  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415
+    from sim.engine.images.leftovers import remove_finished_tasks  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.stacks.saved import state  # noqa: PLC0415
+    from sim.stacks.sweeping import Swept, forget_vanished, orphans, stacks_present, sweep_all  # noqa: PLC0415
 
     client = connect()
     with spinner("removing orphaned stacks"):

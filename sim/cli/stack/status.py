@@ -16,8 +16,8 @@ from sim.errors import EXIT_PASS, EXIT_UNKNOWN
 if TYPE_CHECKING:
     import docker
 
-    from sim.backends.containers.saved.state import StackState
-    from sim.backends.server_rows import ServerRow
+    from sim.stacks.saved.state import StackState
+    from sim.stacks.server_rows import ServerRow
 
 
 @click.command()
@@ -30,7 +30,7 @@ def status(context: click.Context, *, stack: str | None, as_json: bool, secrets:
 
     Shows every stack that is up; --json and --secrets need --stack when there are several.
     """
-    from sim.backends.containers.inventory import meant_cluster, meant_manifests, resolve_stack_id  # noqa: PLC0415
+    from sim.stacks.inventory import meant_cluster, meant_manifests, resolve_stack_id  # noqa: PLC0415
 
     if own := meant_manifests(stack):
         context.exit(_status_of_manifests(own, as_json=as_json, secrets=secrets))
@@ -39,16 +39,16 @@ def status(context: click.Context, *, stack: str | None, as_json: bool, secrets:
 
         context.exit(status_on_kubernetes(cluster, as_json=as_json, secrets=secrets))
     with spinner("probing the servers"):
-        from sim.backends.containers.engine import connect  # noqa: PLC0415
-        from sim.backends.containers.probed_rows import probed_rows  # noqa: PLC0415
-        from sim.backends.containers.saved import active_faults, cluster_state, state  # noqa: PLC0415 - slow to load
+        from sim.documented.containers.probed_rows import probed_rows  # noqa: PLC0415
+        from sim.engine.connection import connect  # noqa: PLC0415
+        from sim.stacks.saved import active_faults, cluster_state, state  # noqa: PLC0415 - slow to load
 
         client = connect()
         every = () if stack or as_json or secrets else state.remembered()
         stacks = [state.load(name) for name in every or (resolve_stack_id(stack),)]
         for found in stacks:
             if active_faults.load(found.id):
-                from sim.backends.containers.stack import heal_if_unowned  # noqa: PLC0415 - a long import, and rarely needed
+                from sim.documented.containers.stack import heal_if_unowned  # noqa: PLC0415 - a long import, and rarely needed
 
                 heal_if_unowned(client, found.id)
         probed = [] if secrets else [(found, probed_rows(client, found)) for found in stacks]
@@ -72,7 +72,7 @@ def status(context: click.Context, *, stack: str | None, as_json: bool, secrets:
 
 def _status_of_manifests(stack_id: str, *, as_json: bool, secrets: bool) -> int:
     from sim.cli.manifests.status import print_workloads  # noqa: PLC0415 - slow to load
-    from sim.manifest_stack.opening import open_manifests  # noqa: PLC0415
+    from sim.develop.opening import open_manifests  # noqa: PLC0415
 
     stack = open_manifests(stack_id)
     if not secrets:
@@ -82,9 +82,9 @@ def _status_of_manifests(stack_id: str, *, as_json: bool, secrets: bool) -> int:
 
 
 def _needs_resume(client: docker.DockerClient, stack: StackState, rows: tuple[ServerRow, ...]) -> bool:
-    from sim.backends.containers.inventory import has_stopped_balancer  # noqa: PLC0415
-    from sim.backends.containers.outage import find_outage  # noqa: PLC0415
-    from sim.backends.containers.saved import state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.documented.containers.outage import find_outage  # noqa: PLC0415
+    from sim.stacks.inventory import has_stopped_balancer  # noqa: PLC0415
+    from sim.stacks.saved import state  # noqa: PLC0415 - drivers are imported only when needed
 
     if not (stack.kept and stack.ready) or state.owner_alive(stack.id):
         return False

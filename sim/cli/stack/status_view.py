@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from sim.backends.server_rows import ServerRow
 from sim.cli.stack.welcome import welcome
-from sim.record import plain
-from sim.servers.rabbitmq.balanced import balancer_ports
+from sim.documented.record import plain
+from sim.documented.servers.rabbitmq.balanced import balancer_ports
+from sim.stacks.server_rows import ServerRow
 from sim.support.gated_output import unredacted
 from sim.support.wrapping import wrapped
 
 if TYPE_CHECKING:
-    from sim.backends.containers.saved.state import StackState
+    from sim.stacks.saved.state import StackState
 
 FIDELITY_MARKS = {"documented": " ", "same-software": "◐", "stand-in": "○"}
 
@@ -78,8 +78,8 @@ def print_status(stack: StackState, rows: tuple[ServerRow, ...], *, hints: list[
 
 def fault_warnings(stack_id: str) -> list[str]:
     """Active faults and an interrupted reset, each with the command that ends it."""
-    from sim.backends.containers.data.freshness import is_half_reset  # noqa: PLC0415
-    from sim.backends.containers.saved import active_faults  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.stacks.saved import active_faults  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.stacks.saved.freshness import is_half_reset  # noqa: PLC0415
 
     heal = f"sim fault heal --all --stack {stack_id}"
     lines = [

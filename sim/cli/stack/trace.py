@@ -13,8 +13,8 @@ from sim.cli import options
 from sim.errors import BadInput
 
 if TYPE_CHECKING:
-    from sim.backends.containers.live_stack import LiveStack
     from sim.servers.protocols.trace_protocol import Trace, TraceServer
+    from sim.stacks.live_stack import LiveStack
 
 _TRACE_ID: Final = re.compile(r"(?:[0-9a-f]{2}-)?([0-9a-f]{32})(?:-[0-9a-f]{16}-[0-9a-f]{2})?")
 _ARRIVAL_S: Final = 3.0
@@ -33,12 +33,12 @@ def trace(*, trace_id: str | None, stack: str | None, as_json: bool) -> None:
     The ID is in the x-trace-id response header and in the body of every error; a full traceparent also works. Without
     one, the newest, the slowest and the failed traces are listed. sim logs --trace ID has the same request's log lines.
     """
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
-    from sim.backends.containers.inventory import resolve_stack_id  # noqa: PLC0415
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
     from sim.clock import SystemClock  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.servers.kinds import trace_stores  # noqa: PLC0415
+    from sim.documented.containers.stack import open_stack  # noqa: PLC0415
+    from sim.documented.servers.kinds import trace_stores  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415
     from sim.servers.protocols.trace_protocol import orphans  # noqa: PLC0415
+    from sim.stacks.inventory import resolve_stack_id  # noqa: PLC0415
     from sim.support.waiting import poll  # noqa: PLC0415
 
     wanted = None if trace_id is None else _parse_trace_id(trace_id)
@@ -94,8 +94,8 @@ def _print_trace(found: Trace, *, as_json: bool) -> None:
 
 def _print_signals(stack: LiveStack, failed: Trace) -> None:
     """Prints the alerts and red panels around a failed request, from Prometheus' data so far."""
-    from sim.actions.failed_requests.monitoring import signals_around  # noqa: PLC0415
     from sim.cli.dashboard.boards import any_prometheus  # noqa: PLC0415
+    from sim.documented.failed_requests.monitoring import signals_around  # noqa: PLC0415
     from sim.topology.load import parse_topology  # noqa: PLC0415
 
     topology = parse_topology(stack.saved.topology, "the stack's topology")

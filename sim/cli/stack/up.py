@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from sim.backends.preparing import StackOptions, check_names, complete_plan, prepare
 from sim.cli import options
 from sim.cli.grouped_help import GroupedHelp
 from sim.cli.manifests.options import deployment_options
@@ -22,11 +21,12 @@ from sim.cli.stack.welcome import welcome
 from sim.cli.terminal.consent import yes_option
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say, spinner
+from sim.documented.backends.preparing import StackOptions, check_names, complete_plan, prepare
+from sim.documented.run.policy_options import check_policies, given_policies
+from sim.documented.servers.kinds import KINDS
+from sim.documented.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
+from sim.documented.servers.rabbitmq.balanced import balancer_ports
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
-from sim.run.policy_options import check_policies, given_policies
-from sim.servers.kinds import KINDS
-from sim.servers.planning.fixed_ports import fixed_ports, requested_ports, with_fixed_ports
-from sim.servers.rabbitmq.balanced import balancer_ports
 from sim.support.settings.project import Project, find_project, other_manifests
 from sim.support.waiting import poll
 from sim.topology.load import describe_same_servers, read_topology_file
@@ -38,9 +38,9 @@ from sim.topology.plan.resolver import by_deployment, server_called
 if TYPE_CHECKING:
     import docker
 
-    from sim.backends.containers.lifecycle import StackSpec
-    from sim.backends.containers.saved.state import StackState
-    from sim.backends.containers.stack import DocumentedStack
+    from sim.documented.containers.lifecycle import StackSpec
+    from sim.documented.containers.stack import DocumentedStack
+    from sim.stacks.saved.state import StackState
 
 _READY_AGAIN_S = 10.0
 _NOT_CONFIGURATION = frozenset({"on", "name", "keep_on_failure", "as_json", "paths", "yes"})
@@ -102,7 +102,7 @@ def up(context: click.Context, /, *, yes: bool, watch: bool, **arguments: Any) -
 
     A stack that has stopped, after a reboot or a server's crash, is resumed with its data, ports and NetworkPolicies.
     """
-    from sim.backends.containers.saved import cluster_state  # noqa: PLC0415 - slow to load
+    from sim.stacks.saved import cluster_state  # noqa: PLC0415 - slow to load
 
     manifests = {option: arguments.pop(option) for option in _OF_MANIFESTS}
     name, as_json = arguments["name"], arguments["as_json"]
@@ -136,7 +136,7 @@ def up(context: click.Context, /, *, yes: bool, watch: bool, **arguments: Any) -
 
 def _meant_deployment(stack_id: str) -> tuple[str, ...]:
     """Returns the project's default, or the one that this stack has. A stack of anything else is only resumed."""
-    from sim.backends.containers.saved import cluster_state, state  # noqa: PLC0415 - slow to load
+    from sim.stacks.saved import cluster_state, state  # noqa: PLC0415 - slow to load
 
     deployments = list(find_project().deployments)
     if not deployments or _given(_OF_DOCUMENTED):
@@ -150,9 +150,9 @@ def _meant_deployment(stack_id: str) -> tuple[str, ...]:
 
 def _stopped_with_its_data() -> str:
     """Returns the stack that ``--keep-data`` or an interruption has stopped: this project's, or the only one."""
-    from sim.backends.containers.inventory import meant_manifests  # noqa: PLC0415
-    from sim.backends.containers.saved import checkpoints, restarts  # noqa: PLC0415
     from sim.cli.stack.other_project import is_of_another_project  # noqa: PLC0415
+    from sim.stacks.inventory import meant_manifests  # noqa: PLC0415
+    from sim.stacks.saved import checkpoints, restarts  # noqa: PLC0415
 
     stack_id = meant_manifests(None)
     if not stack_id or is_of_another_project(stack_id):
@@ -192,16 +192,16 @@ def _up_documented(
     as_json: bool,
 ) -> None:
     with spinner("loading"):
-        from sim.backends.containers.engine import connect  # noqa: PLC0415 - drivers are imported only when needed
-        from sim.backends.containers.lifecycle import start_stack  # noqa: PLC0415
-        from sim.backends.containers.network.taken_ports import require_free  # noqa: PLC0415
         from sim.cli.stack.resuming import resume_stack  # noqa: PLC0415
+        from sim.documented.containers.lifecycle import start_stack  # noqa: PLC0415
+        from sim.engine.connection import connect  # noqa: PLC0415 - drivers are imported only when needed
+        from sim.engine.network.taken_ports import require_free  # noqa: PLC0415
 
     if audit and no_policies:
         raise BadInput(
             "--audit counts what policies deny, and --no-policies disables them.", next_step="omit one of them"
         )
-    from sim.backends.containers.saved import cluster_state  # noqa: PLC0415
+    from sim.stacks.saved import cluster_state  # noqa: PLC0415
 
     project = find_project()
     document = read_topology_file(topology_path, say)
@@ -304,9 +304,9 @@ def _stopped_stack(
     Images and the packaged topology are not compared: they change with a release of sim, and the data has to outlast
     that.
     """
-    from sim.backends.containers.outage import find_outage, has_ever_stopped  # noqa: PLC0415
-    from sim.backends.containers.saved import state  # noqa: PLC0415
-    from sim.backends.containers.stack import open_stack  # noqa: PLC0415
+    from sim.documented.containers.outage import find_outage, has_ever_stopped  # noqa: PLC0415
+    from sim.documented.containers.stack import open_stack  # noqa: PLC0415
+    from sim.stacks.saved import state  # noqa: PLC0415
 
     given = _given_options()
     if not given <= _COMPARED_BY_PLAN:
@@ -360,9 +360,9 @@ def _matches(memory: StackState, order: StackSpec) -> bool:
 
 def _running_stack(client: docker.DockerClient, order: StackSpec) -> DocumentedStack | None:
     """A running stack with the requested configuration. Raises BadInput when its name belongs to a different one."""
-    from sim.backends.containers.outage import find_outage  # noqa: PLC0415
-    from sim.backends.containers.saved import state  # noqa: PLC0415
-    from sim.backends.containers.stack import find_or_reclaim_stack, open_stack  # noqa: PLC0415
+    from sim.documented.containers.outage import find_outage  # noqa: PLC0415
+    from sim.documented.containers.stack import find_or_reclaim_stack, open_stack  # noqa: PLC0415
+    from sim.stacks.saved import state  # noqa: PLC0415
 
     if not order.name:
         memories = (state.load(stack_id) for stack_id in state.remembered())

@@ -10,32 +10,26 @@ from typing import TYPE_CHECKING
 
 import click
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.saved import cluster_state, state
-from sim.backends.kubernetes.cluster import DEFAULT_ID
-from sim.backends.kubernetes.lifecycle import (
-    ClusterSpec,
-    open_cluster,
-    open_with_real_nodes,
-    resume_cluster,
-    start_cluster,
-)
-from sim.backends.kubernetes.operators.real.installing import installed_operators
-from sim.backends.kubernetes.operators.traefik import traefik_location
-from sim.backends.kubernetes.platform.planning import check_options, checked_plan, prepare_plan
-from sim.backends.kubernetes.platform.raising import heal_platform, open_platform, platform_manifests, raise_platform
-from sim.backends.kubernetes.platform.risks import data_at_risk
-from sim.backends.kubernetes.platform.stack import ClusterStack, load_platform
-from sim.backends.kubernetes.ports.local_ports import local_port
-from sim.backends.kubernetes.resources import SERVICES
-from sim.backends.kubernetes.running import RunningCluster
-from sim.backends.preparing import StackOptions
 from sim.cli.stack.status_view import print_secrets, server_lines, status_document
 from sim.cli.stack.welcome import SecureAddress
 from sim.cli.terminal.consent import require_consent
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say, spinner
+from sim.cluster.cluster import DEFAULT_ID
+from sim.cluster.lifecycle import ClusterSpec, open_cluster, open_with_real_nodes, resume_cluster, start_cluster
+from sim.cluster.operators.real.installing import installed_operators
+from sim.cluster.operators.traefik import traefik_location
+from sim.cluster.ports.local_ports import local_port
+from sim.cluster.resources import SERVICES
+from sim.cluster.running import RunningCluster
+from sim.documented.backends.preparing import StackOptions
+from sim.documented.kubernetes.planning import check_options, checked_plan, prepare_plan
+from sim.documented.kubernetes.raising import heal_platform, open_platform, platform_manifests, raise_platform
+from sim.documented.kubernetes.risks import data_at_risk
+from sim.documented.kubernetes.stack import ClusterStack, load_platform
+from sim.engine.connection import connect
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput, SimError
+from sim.stacks.saved import cluster_state, state
 from sim.topology.load import TopologyFile, same_platform
 from sim.topology.plan.model import Plan
 

@@ -7,9 +7,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from sim.backends.containers.saved.state import authority_file
-from sim.backends.server_rows import ServerRow
-from sim.servers.kinds import KINDS
+from sim.documented.servers.kinds import KINDS
+from sim.stacks.saved.state import authority_file
+from sim.stacks.server_rows import ServerRow
 from sim.topology.plan.model import LOOPBACK, Plan
 
 _HOST = "http://127.0.0.1"

@@ -12,8 +12,8 @@ from rich.console import Console
 from rich.live import Live
 from rich.text import Text
 
-from sim.backends.containers.startup import Phase
 from sim.cli.terminal.spinner import note_output, say, spinner
+from sim.documented.containers.startup import Phase
 from sim.scenario import Scenario
 
 _SYMBOLS: dict[Phase, tuple[str, str]] = {

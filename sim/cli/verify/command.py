@@ -168,7 +168,7 @@ def verification_of(options: VerifyOptions, plan: Plan, folder: Path, progress: 
         local_command += " --no-topology"
     live = plan.live
     if options.stack:
-        from sim.manifest_stack.starting import with_last_builds  # noqa: PLC0415 - slow to load
+        from sim.develop.starting import with_last_builds  # noqa: PLC0415 - slow to load
 
         live = with_last_builds(live)
     return Verification(
@@ -192,7 +192,7 @@ def _hooks(options: VerifyOptions, plan: Plan, progress: Progress) -> Hooks:
     hooks = Hooks(on_progress=progress)
     if not options.keep and not options.reuse:
         return hooks
-    from sim.manifest_stack.starting import keeping_hooks  # noqa: PLC0415 - slow to load
+    from sim.develop.starting import keeping_hooks  # noqa: PLC0415 - slow to load
 
     return keeping_hooks(hooks, plan.sources, consent=lambda _risks: None, options=plan.live)
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE
 from sim.cli import context_options
 from sim.cli.options import named_images, names_topology
 from sim.cli.verify.options import VerifyOptions
+from sim.cluster.shared.limits import LOCUST_IMAGE
 from sim.errors import BadInput
 from sim.result import Step, has_live_step
 

@@ -7,16 +7,16 @@ from collections.abc import Callable, Collection, Iterator
 import click
 import yaml
 
-from sim.backends.kubernetes.api import Context, KubernetesApi
-from sim.backends.kubernetes.ephemeral import preflight
-from sim.backends.kubernetes.ephemeral.cluster import namespace_exists
-from sim.backends.kubernetes.ephemeral.removal import remove_dead_runs
-from sim.backends.kubernetes.ephemeral.site import Site
-from sim.backends.kubernetes.ephemeral.storage import require_new_volumes
-from sim.backends.kubernetes.resources import NAMESPACES, name_of
-from sim.backends.kubernetes.shared import lease
-from sim.backends.kubernetes.shared.limits import Limits
 from sim.cli.verify.options import VerifyOptions
+from sim.cluster.api import Context, KubernetesApi
+from sim.cluster.ephemeral import preflight
+from sim.cluster.ephemeral.cluster import namespace_exists
+from sim.cluster.ephemeral.removal import remove_dead_runs
+from sim.cluster.ephemeral.site import Site
+from sim.cluster.ephemeral.storage import require_new_volumes
+from sim.cluster.resources import NAMESPACES, name_of
+from sim.cluster.shared import lease
+from sim.cluster.shared.limits import Limits
 from sim.manifests.discover.inventory import Inventory
 from sim.report.printable import one_line
 from sim.support.settings.project import find_project

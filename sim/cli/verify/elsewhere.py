@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.backends.kubernetes.control_plane.prerequisites import why_no_nodes
+from sim.cluster.control_plane.prerequisites import why_no_nodes
 from sim.support.wrapping import wrapped
 
 

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import click
 
-from sim.backends.images import offline
 from sim.cli.terminal.spinner import is_animated
 from sim.cli.verify.options import VerifyOptions
+from sim.engine.images import offline
 from sim.errors import BadInput, SimError
 from sim.manifests.discover.inventory import Inventory
 from sim.report.printable import one_line
@@ -73,8 +73,8 @@ def _user_consents(images: list[str]) -> bool:
 
 
 def _absent(images: list[str]) -> Sequence[str]:
-    from sim.backends.containers.engine import connect  # noqa: PLC0415 - the engine's libraries are slow to load
-    from sim.backends.kubernetes.documented_images import absent_images  # noqa: PLC0415
+    from sim.cluster.documented_images import absent_images  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415 - the engine's libraries are slow to load
 
     try:
         return absent_images(connect(), images)

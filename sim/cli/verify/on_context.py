@@ -7,12 +7,12 @@ from dataclasses import replace
 
 import click
 
-from sim.backends.kubernetes.api import Context, KubernetesApi
-from sim.backends.kubernetes.shared.cluster import Remit
-from sim.backends.kubernetes.shared.consent import Consent, ask_consent
-from sim.backends.kubernetes.shared.limits import Limits
 from sim.cli import context_options
 from sim.cli.verify.options import VerifyOptions
+from sim.cluster.api import Context, KubernetesApi
+from sim.cluster.shared.cluster import Remit
+from sim.cluster.shared.consent import Consent, ask_consent
+from sim.cluster.shared.limits import Limits
 from sim.errors import BadInput
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Step

@@ -8,10 +8,10 @@ from pathlib import Path
 import click
 
 from sim import acceptance
-from sim.backends.kubernetes.shared.limits import Limits
 from sim.cli import context_options, options
 from sim.cli.manifests.options import deployment_options
 from sim.cli.terminal.consent import yes_option
+from sim.cluster.shared.limits import Limits
 from sim.verify.report import write
 
 

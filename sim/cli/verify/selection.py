@@ -12,8 +12,8 @@ from sim.manifests.discover.clusters import clusters_of
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.pods import may_lead_to_pods
 from sim.result import Step
-from sim.topology.object_id import ObjectId
-from sim.topology.validation.problems import suggest
+from sim.support.object_id import ObjectId
+from sim.support.problems import suggest
 from sim.verify.checks.repeats import names_of, shortest_name
 from sim.verify.events.operations import CRON_JOBS
 from sim.verify.options import NO_DRILLS

@@ -10,8 +10,8 @@ from functools import cached_property
 from sim.cli.documented_manifests import kustomize_files
 from sim.cli.options import names_topology
 from sim.cli.verify.options import VerifyOptions
+from sim.documented.render.kustomize.layout import Layout
 from sim.manifests.read.manifest_set import ManifestSet
-from sim.manifests.render.kustomize.layout import Layout
 from sim.manifests.units.finding import Unit
 from sim.result import Step
 from sim.support.settings.project import find_project

@@ -12,7 +12,7 @@ from sim.manifests.audit.pod_references import Contents, Reference, contents, re
 from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 _ALWAYS_THERE = frozenset({("ConfigMap", "kube-root-ca.crt"), ("ServiceAccount", "default")})
 _Uses = dict[ObjectId, list[tuple[Workload, Reference]]]

@@ -11,10 +11,10 @@ from enum import StrEnum
 from sim.facts import Facts, Problem
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import mapping
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import walk
-from sim.topology.validation.problems import spell_path
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.plain import walk
+from sim.support.problems import spell_path
 
 
 class Asked(StrEnum):

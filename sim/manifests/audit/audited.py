@@ -16,16 +16,16 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.model import Service, Workload
 from sim.manifests.pods import Pods
+from sim.manifests.policies.generators import PolicyGenerators
 from sim.manifests.read.chart_values import document_in
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import FieldPath, ManifestSet
 from sim.manifests.read.values import entries, labels, mapping, selector
+from sim.policies.objects import LabelSelector, Namespace
 from sim.servers.discovered.container import Container
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.generators import PolicyGenerators
-from sim.topology.policy.objects import LabelSelector, Namespace
-from sim.topology.validation.problems import near
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.problems import near
 
 Data = Mapping[str, Plain]
 

@@ -13,9 +13,8 @@ from functools import cache
 
 from sim.manifests.discover.model import Workload
 from sim.manifests.pods import Pods, names_single_pods, of_workloads, pod_labels
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.matching import port_spans
-from sim.topology.policy.objects import (
+from sim.policies.matching import port_spans
+from sim.policies.objects import (
     EVERYTHING,
     NAMESPACE_NAME_LABEL,
     Direction,
@@ -29,6 +28,7 @@ from sim.topology.policy.objects import (
     Protocol,
     Rule,
 )
+from sim.support.object_id import ObjectId
 
 _POD_NETWORKS = tuple(map(ipaddress.ip_network, ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16")))
 _ByLabel = dict[tuple[str, str] | None, list[tuple[Rule, Peer | None]]]

@@ -12,7 +12,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import amount, mapping
 from sim.servers.discovered.container import Container
-from sim.topology.marked_yaml import Plain
+from sim.support.marked_yaml import Plain
 
 
 class LimitRanges:

@@ -11,7 +11,7 @@ from sim.manifests.discover.mirrored import mirror_sources
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import labels, mapping
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 Contents = Mapping[tuple[str, str, str], frozenset[str] | None]
 """Namespace, kind and name of each Secret and ConfigMap → its keys; None if only a cluster knows them."""

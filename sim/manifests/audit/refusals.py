@@ -14,7 +14,7 @@ from sim.manifests.audit.rules.quotas import QUOTA_EXCEEDED
 from sim.manifests.audit.rules.reading import REFUSED, SERVER_WARNING
 from sim.manifests.audit.rules.versions import NOT_SERVED
 from sim.manifests.audit.schema import has_field
-from sim.topology.validation.problems import spell_path
+from sim.support.problems import spell_path
 
 
 def with_answers(

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from sim.facts import NO_FACTS, Facts
 from sim.manifests.read.manifest_set import FieldPath
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,9 +18,9 @@ from sim.facts import Facts
 from sim.manifests.audit.remark import Remark
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.placeholders import MADE_UP, has_placeholder
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.validation.problems import spell_path
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.problems import spell_path
 
 TABLE_FILE = Path(__file__).with_name("kubernetes_fields.json")
 _FIELD_NAME = re.compile(r"[a-z][A-Za-z0-9]*")

@@ -9,18 +9,18 @@ from dataclasses import dataclass
 from sim.facts import Facts, Problem
 from sim.manifests.audit.remark import Remark
 from sim.manifests.audit.schema import remark_on, unknown_fields
+from sim.manifests.policies.kinds import NAMESPACE, POLICY, POLICY_GROUPS, meant
+from sim.manifests.policies.manifests import read_policy
 from sim.manifests.read.base64_values import base64_values, is_base64
 from sim.manifests.read.encrypted import is_unknown_value
 from sim.manifests.read.manifest_set import Manifest, ManifestSet
 from sim.manifests.read.placeholders import MADE_UP, has_placeholder
+from sim.manifests.workloads import WORKLOADS, read_namespace_object, read_workload
+from sim.policies.objects import NetworkPolicy
 from sim.servers.discovered.container import FieldPath
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at
-from sim.topology.policy.kinds import NAMESPACE, POLICY, POLICY_GROUPS, meant
-from sim.topology.policy.manifests import read_policy
-from sim.topology.policy.objects import NetworkPolicy
-from sim.topology.policy.workloads import WORKLOADS, read_namespace_object, read_workload
-from sim.topology.validation.problems import shown, spell_path
+from sim.support.object_id import ObjectId
+from sim.support.plain import at
+from sim.support.problems import shown, spell_path
 
 _OTHER_KINDS = {
     "": "ConfigMap Secret Service ServiceAccount PersistentVolume PersistentVolumeClaim Endpoints LimitRange"

@@ -15,7 +15,7 @@ from sim.manifests.diff.updates import RefusedUpdate, refused_updates
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.policies import policies_and_pods
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 # Kustomize appends a content hash to a generated name, from an alphabet of sixteen characters.
 _GENERATED = re.compile(r"(.+)-[2456789bcdfghkmt]{10}")

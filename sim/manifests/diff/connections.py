@@ -7,13 +7,13 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
 
-from sim.topology.policy.address_ranges import address_ranges, outside_address
-from sim.topology.policy.implied_pods import is_implied
-from sim.topology.policy.loading import Manifests
-from sim.topology.policy.matching import Resolved, resolve
-from sim.topology.policy.objects import Cluster, NetworkPolicy, Protocol
-from sim.topology.policy.table import asked_ports
-from sim.topology.policy.verdict import Oracle
+from sim.manifests.policies.implied_pods import is_implied
+from sim.manifests.policies.loading import Manifests
+from sim.policies.address_ranges import address_ranges, outside_address
+from sim.policies.matching import Resolved, resolve
+from sim.policies.objects import Cluster, NetworkPolicy, Protocol
+from sim.policies.table import asked_ports
+from sim.policies.verdict import Oracle
 
 _Port = tuple[Protocol, int]
 

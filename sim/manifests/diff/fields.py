@@ -9,7 +9,7 @@ from difflib import SequenceMatcher
 
 from sim.manifests.read.objects import LAST_APPLIED
 from sim.manifests.read.values import amount
-from sim.topology.marked_yaml import Plain
+from sim.support.marked_yaml import Plain
 
 HIDDEN = "(not shown)"
 # Written by the cluster, so they differ between a manifest and the same object exported from a cluster.

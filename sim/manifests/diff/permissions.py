@@ -8,8 +8,8 @@ from dataclasses import dataclass, replace
 
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import entries, labels, mapping, selector, texts
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 
 ANY = "*"
 ROLE = "(role)"

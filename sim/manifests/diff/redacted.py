@@ -7,8 +7,8 @@ from dataclasses import replace
 
 from sim.manifests.diff.changes import ManifestChanges, ObjectChange
 from sim.manifests.discover.secret_names import is_secret_field, may_be_secret
+from sim.support.marked_yaml import Plain
 from sim.support.redaction import GATE, MARK
-from sim.topology.marked_yaml import Plain
 
 _NAME_IN_PATH = re.compile(r"[A-Za-z_][\w-]*")
 

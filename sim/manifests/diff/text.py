@@ -14,10 +14,10 @@ from sim.manifests.diff.fields import FieldChange
 from sim.manifests.diff.permissions import ANY, ROLE, Grant
 from sim.manifests.diff.updates import RefusedUpdate
 from sim.manifests.read.budgets import Budget
+from sim.policies.places import by_namespace, listed, split_place
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 from sim.support.wrapping import wrapped
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.places import by_namespace, listed, split_place
 
 _SHOWN_VALUE = 200
 _SHOWN_LINES = 20

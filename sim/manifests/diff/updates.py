@@ -12,8 +12,8 @@ from sim.manifests.discover.containers import at
 from sim.manifests.read.manifest_set import FieldPath, ManifestSet
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import labels
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 
 _SELECTOR = ("spec", "selector")
 _IMMUTABLE: Mapping[str, tuple[tuple[str, ...], ...]] = {

@@ -14,10 +14,10 @@ from sim.manifests.discover.secret_names import names_a_public_setting, only_nam
 from sim.manifests.discover.secrets import Findings
 from sim.manifests.read.chart_values import document_in
 from sim.manifests.read.objects import Objects
+from sim.support.marked_yaml import Plain
 from sim.support.redaction import GATE
 from sim.support.secret_syntax import is_distinctive
 from sim.support.text_search import TextSearch
-from sim.topology.marked_yaml import Plain
 
 _NEXT_SETTING = re.compile(r"(?<!\\),(?=[\w.\[\]\\/-]+=)")
 _CACHED_FILES = 256

@@ -13,7 +13,7 @@ from sim.servers.discovered.clustering import Monitor
 from sim.servers.discovered.container import Container, parse_image, text_of
 from sim.servers.discovered.login import Client
 from sim.servers.stores import OPERANDS
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 _VARIABLE = re.compile(r"\$\{(\w+)\}|\$(\w+)")
 _COMMENT = re.compile(r"^[ \t]*[#%].*", re.MULTILINE)

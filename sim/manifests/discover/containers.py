@@ -10,9 +10,9 @@ from posixpath import join
 from sim.manifests.read.objects import Objects, generated_keys
 from sim.manifests.read.values import amount, entries, mapping, texts
 from sim.servers.discovered.container import Container, FieldPath, Mount, Value
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at as at  # noqa: PLC0414 - exported
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.plain import at as at  # noqa: PLC0414 - exported
 
 _REFERENCE = re.compile(r"\$\$|\$\(([\w.-]+)\)")
 

@@ -12,8 +12,8 @@ from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import labels, mapping
 from sim.servers.discovered.container import FieldPath, Value
 from sim.servers.discovered.login import Credentials
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,8 +19,8 @@ from sim.manifests.discover.settings import Setting, settings_of
 from sim.manifests.read.values import entries, mapping
 from sim.servers.discovered.container import Container, Mount, parse_image
 from sim.servers.stores import STORES
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at
+from sim.support.object_id import ObjectId
+from sim.support.plain import at
 
 _PRODUCT = re.compile(
     rf"{STORE_WORDS}|[a-z]{{3,}}db|datastore|kvstore|sqlservr|mysqld|mongod|postgis|pgvector|percona|db2|firebird|h2"

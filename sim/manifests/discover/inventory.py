@@ -26,8 +26,8 @@ from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import entries
 from sim.result import NOWHERE, Place
 from sim.servers.discovered.container import Container, FieldPath
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 
 Locator = Callable[[ObjectId, FieldPath], Place]
 

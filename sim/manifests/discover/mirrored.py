@@ -10,7 +10,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.read.manifest_set import in_cluster
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import labels
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 _SOURCE = re.compile(r"/(?:reflects|replicate-from)$")
 _DESTINATIONS = re.compile(r"/(?:reflection-(?:auto|allowed)-namespaces|replicate-to)$")

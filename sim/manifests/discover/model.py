@@ -10,9 +10,9 @@ from sim.servers.discovered.container import Container, FieldPath, Mount
 from sim.servers.discovered.login import Credentials
 from sim.servers.discovered.store import Durability, RefusedMount, Store
 from sim.servers.stores import STORES
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at, entries
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.plain import at, entries
 
 _CONFIG_DIRECTORY = re.compile(r"^/etc/(?!.*(?:ssl|tls|cert))|conf\.d")
 _FOR_OTHER_FILES = re.compile(

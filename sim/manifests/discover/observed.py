@@ -15,7 +15,7 @@ from sim.servers.discovered.login import Credentials
 from sim.servers.discovered.store import Pod
 from sim.servers.discovered.tuning import SettingValues
 from sim.servers.stores import STORES
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

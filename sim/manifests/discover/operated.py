@@ -12,8 +12,8 @@ from sim.servers.discovered.login import Credentials
 from sim.servers.discovered.operator import Operator
 from sim.servers.discovered.store import Durability, Store
 from sim.servers.stores import STORES
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 
 _OPERATORS = {
     (operator.group, operator.kind): (store, operator) for store in STORES.values() for operator in store.operators

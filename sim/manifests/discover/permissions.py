@@ -8,7 +8,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries, texts
-from sim.topology.marked_yaml import Plain
+from sim.support.marked_yaml import Plain
 
 _EVERYTHING: Plain = {"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}
 _LEAD_TO_PODS = frozenset({"pods", "jobs", "deployments", "statefulsets", "*"})

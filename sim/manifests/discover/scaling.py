@@ -12,7 +12,7 @@ from enum import Enum, auto
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.read.values import entries
-from sim.topology.plain import at
+from sim.support.plain import at
 
 
 class Limit(Enum):

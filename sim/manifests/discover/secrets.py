@@ -14,11 +14,11 @@ from sim.manifests.discover.secret_names import is_secret_field, may_be_secret, 
 from sim.manifests.discover.supplied import MADE_UP_DOMAIN
 from sim.manifests.read.objects import LAST_APPLIED, Objects
 from sim.servers.stores import STORES
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.plain import at, mapping
 from sim.support.redaction import GATE
 from sim.support.secret_syntax import is_distinctive
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at, mapping
 
 _WITH_CONTENT = frozenset({"Secret", "ConfigMap"})
 _CONTENT = frozenset({"data", "stringData", "binaryData"})

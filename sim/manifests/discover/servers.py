@@ -11,7 +11,7 @@ from sim.manifests.discover.model import Server, Service, Workload
 from sim.manifests.discover.recognition import Recognition, recognize
 from sim.servers.discovered.container import Container, Mount, parse_image, text_of
 from sim.servers.discovered.store import DataDirectory, Listener, Pod, Store
-from sim.topology.plain import at
+from sim.support.plain import at
 
 
 def servers_of(workload: Workload, services: Sequence[Service]) -> Iterator[Server]:

@@ -11,7 +11,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.read.values import entries
 from sim.servers.discovered.container import Mount, text_of
-from sim.topology.marked_yaml import Plain
+from sim.support.marked_yaml import Plain
 
 _FILLED_FROM = ("volumeName", "selector", "dataSource", "dataSourceRef")
 

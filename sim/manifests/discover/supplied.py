@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 SUPPLIED_NAMESPACE = "sim-supplied"
 OUTSIDE_NAMES = "sim.local/outside-names"

@@ -7,15 +7,15 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
 from sim.manifests.discover.model import Traits, Workload
+from sim.manifests.policies.generators import PolicyGenerators
+from sim.manifests.policies.kinds import decides_elsewhere
 from sim.manifests.read.budgets import forbids_eviction
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import entries, mapping, selector, texts
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at
-from sim.topology.policy.generators import PolicyGenerators
-from sim.topology.policy.kinds import decides_elsewhere
-from sim.topology.policy.objects import LabelSelector
+from sim.policies.objects import LabelSelector
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.plain import at
 
 _SHARED_ACCESS_MODES = frozenset({"ReadWriteMany", "ReadOnlyMany"})
 _SYSTEM_PATH = re.compile(r"/(?:$|(?:dev|etc|lib|proc|run|sys|tmp|usr|var/log|var/run)(?:/|$))")

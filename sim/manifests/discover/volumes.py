@@ -8,8 +8,8 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 
 
 def mounted_pvcs(inventory: Inventory, workload: Workload) -> list[ObjectId]:

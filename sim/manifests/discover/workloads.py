@@ -14,10 +14,10 @@ from sim.manifests.discover.traits import TraitReader
 from sim.manifests.read.budgets import fewest_replicas
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import entries, labels, mapping
+from sim.manifests.workloads import WORKLOADS
 from sim.servers.stores import OPERANDS
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.workloads import WORKLOADS
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 
 _POD_NAME, _POD_INDEX = "statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index"
 

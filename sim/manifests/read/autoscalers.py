@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at, mapping
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.plain import at, mapping
 
 HPA, SCALED_OBJECT = "HorizontalPodAutoscaler", "ScaledObject"
 AUTOSCALERS = (HPA, SCALED_OBJECT)

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import mapping
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.plain import mapping
 
 _FIELD_OF_KIND = {"Secret": "data", "ConfigMap": "binaryData"}
 _BASE64 = re.compile(r"[A-Za-z0-9+/]*={0,2}")

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from sim.manifests.read.autoscalers import autoscalers
 from sim.manifests.read.objects import Objects
-from sim.topology.marked_yaml import Plain
+from sim.support.marked_yaml import Plain
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,16 +12,16 @@ from pathlib import Path
 
 from sim.manifests.discover.unread_secrets import secrets_in_env_file, secrets_in_text
 from sim.manifests.read.documents import Parsed, ParsedText, Prepare, parse_objects
+from sim.manifests.read.files import SUFFIXES, ManifestErrors, read_text
+from sim.manifests.read.kustomizations import BuildInputs
+from sim.manifests.read.kustomize import CRASHED, ORIGIN, OUTSIDE_ITS_FOLDER, Build, Recipe, build, origin_file
 from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread
 from sim.manifests.read.partial_builds import build_without
 from sim.manifests.read.repository import Repository
 from sim.manifests.read.values import mapping
 from sim.nesting import TooDeepError
+from sim.support.marked_yaml import Plain, nests_too_deeply
 from sim.support.redaction import GATE
-from sim.topology.marked_yaml import Plain, nests_too_deeply
-from sim.topology.policy.files import SUFFIXES, ManifestErrors, read_text
-from sim.topology.policy.kustomizations import BuildInputs
-from sim.topology.policy.kustomize import CRASHED, ORIGIN, OUTSIDE_ITS_FOLDER, Build, Recipe, build, origin_file
 
 AT_ONCE = 4
 _NO_TARGET = re.compile(

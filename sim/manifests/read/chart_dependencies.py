@@ -17,8 +17,8 @@ from sim.errors import BadInput
 from sim.manifests.read.chart_values import document_of
 from sim.manifests.read.manifest_set import Cause, Location, Unread
 from sim.manifests.read.repository import CHART_FILE, Repository
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at, entries, mapping
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at, entries, mapping
 
 Helm = Callable[[], str | Path]
 _LISTS = (CHART_FILE, "requirements.yaml")

@@ -6,13 +6,13 @@ import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from sim.manifests.read.files import MAX_VALUES, ManifestErrors, read_text
 from sim.manifests.read.manifest_set import Cause, Location, Unread
 from sim.manifests.read.values import mapping
 from sim.nesting import TooDeepError
-from sim.topology.marked_yaml import MarkedDocument, nests_too_deeply, read_marked_documents
-from sim.topology.plain import at, entries
-from sim.topology.policy.files import MAX_VALUES, ManifestErrors, read_text
-from sim.topology.validation.problems import spell_path
+from sim.support.marked_yaml import MarkedDocument, nests_too_deeply, read_marked_documents
+from sim.support.plain import at, entries
+from sim.support.problems import spell_path
 
 _NAMED = re.compile(r"(?<=[.\"])[\w-]+")  # .Values.name, or index .Values "name"
 _IN_A_VALUE = re.compile(r"\.Values\.([\w-]+)")  # a value may be a template itself

@@ -34,9 +34,9 @@ from sim.manifests.read.templates import Templates
 from sim.manifests.read.values import mapping
 from sim.nesting import TooDeepError
 from sim.not_checked import NotChecked
+from sim.support.marked_yaml import Plain
 from sim.support.programs import program_path
 from sim.support.redaction import GATE
-from sim.topology.marked_yaml import Plain
 
 TIMEOUT_S = 120
 _SHOWN_ERROR = 700

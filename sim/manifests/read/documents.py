@@ -10,18 +10,18 @@ from dataclasses import dataclass, field
 
 from sim.manifests.discover.secrets import learn_objects
 from sim.manifests.discover.unread_secrets import secrets_in_text
+from sim.manifests.policies.fields import Field
 from sim.manifests.read.base64_values import base64_values, is_base64
+from sim.manifests.read.files import MAX_VALUES, document_texts
 from sim.manifests.read.manifest_set import FieldPath
+from sim.manifests.read.merging import KEY, merge_keys
 from sim.manifests.read.recognising import is_meant_as_object
+from sim.manifests.read.scalars import unquoted
 from sim.nesting import TooDeepError
+from sim.support.marked_yaml import MarkedDocument, Plain, nests_too_deeply, read_marked_documents
+from sim.support.object_id import ObjectId
+from sim.support.problems import Problem, spell_path
 from sim.support.redaction import GATE
-from sim.topology.marked_yaml import MarkedDocument, Plain, nests_too_deeply, read_marked_documents
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.fields import Field
-from sim.topology.policy.files import MAX_VALUES, document_texts
-from sim.topology.policy.merging import KEY, merge_keys
-from sim.topology.policy.scalars import unquoted
-from sim.topology.validation.problems import Problem, spell_path
 
 Prepare = Callable[[str], str]
 """Takes what the caller does not need out of a document's text, and keeps its number of lines."""

@@ -11,8 +11,8 @@ from sim.manifests.read.manifest_set import Beyond, Manifest, ManifestSet, in_cl
 from sim.manifests.read.objects import GENERATED, generated_keys
 from sim.manifests.read.placeholders import PLACEHOLDER
 from sim.support.generated import generated
-from sim.topology.marked_yaml import Plain, plain_yaml
-from sim.topology.plain import at, mapping
+from sim.support.marked_yaml import Plain, plain_yaml
+from sim.support.plain import at, mapping
 
 _CIPHERTEXT = "ENC["
 _IN_BASE64 = base64.b64encode(b"ENC[AES25").decode()

@@ -11,8 +11,8 @@ from sim.errors import BadInput
 from sim.manifests.read.chart_values import document_in
 from sim.manifests.read.charts import CHART_FILE, ChartOptions, run_helm
 from sim.manifests.read.values import entries, texts
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at
 
 _CHART = "apiVersion: v2\nname: templates\nversion: 0.0.0\n"
 _ROWS = """\

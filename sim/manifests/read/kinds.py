@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 _CLUSTER_WIDE = frozenset(
     {

@@ -9,14 +9,14 @@ from functools import cached_property, reduce
 from operator import or_
 from pathlib import Path
 
+from sim.manifests.policies.fields import Field
+from sim.manifests.read.files import DEPLOYED_AS_ONE, ManifestErrors
 from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.objects import Objects
 from sim.not_checked import NotChecked
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.fields import Field
-from sim.topology.policy.files import DEPLOYED_AS_ONE, ManifestErrors
-from sim.topology.validation.problems import Mark
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.problems import Mark
 
 FieldPath = tuple[str | int, ...]
 """Keys and list indexes from an object's top, such as ``("spec", "ports", 0, "targetPort")``."""

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.plain import at
 
 Objects = dict[ObjectId, dict[str, Plain]]
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"

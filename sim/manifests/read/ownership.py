@@ -11,7 +11,7 @@ from pathlib import Path
 from sim.manifests.read.chart_dependencies import is_downloaded_dependency
 from sim.manifests.read.chart_values import document_of, text_of
 from sim.manifests.read.repository import CHART_FILE, Repository
-from sim.topology.plain import mapping
+from sim.support.plain import mapping
 
 _VENDOR_FOLDERS = frozenset({"vendor", "vendored", "third_party", "third-party", "thirdparty", "upstream"})
 _VENDOR_MARKS = (".git", "Kptfile")

@@ -10,10 +10,10 @@ from dataclasses import replace
 from pathlib import Path
 
 from sim.manifests.read.chart_values import document_of
-from sim.topology.plain import entries, mapping
-from sim.topology.policy.files import SUFFIXES
-from sim.topology.policy.kustomizations import Absent, BuildInputs
-from sim.topology.policy.kustomize import Build, Recipe, build
+from sim.manifests.read.files import SUFFIXES
+from sim.manifests.read.kustomizations import Absent, BuildInputs
+from sim.manifests.read.kustomize import Build, Recipe, build
+from sim.support.plain import entries, mapping
 
 
 def build_without(recipe: Recipe, inputs: BuildInputs) -> Build:

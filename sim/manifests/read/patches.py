@@ -7,8 +7,8 @@ from pathlib import Path
 
 from sim.manifests.read.documents import Parsed, ParsedText
 from sim.manifests.read.kinds import is_custom
-from sim.topology.plain import at, entries, walk
-from sim.topology.policy.workloads import WORKLOADS
+from sim.manifests.workloads import WORKLOADS
+from sim.support.plain import at, entries, walk
 
 _PATCH = re.compile(r"(?:^|[-_.])patch(?:es)?(?:$|[-_.])")
 _DIRECTIVE = "$patch"

@@ -15,15 +15,15 @@ from sim.manifests.read.chart_dependencies import local_dependencies
 from sim.manifests.read.chart_values import text_of
 from sim.manifests.read.charts import CHART_FILE, ChartOptions, read_chart
 from sim.manifests.read.documents import Parsed, ParseError, Prepare, parse_objects
+from sim.manifests.read.files import ManifestErrors, found_files, read_text
 from sim.manifests.read.kinds import is_cluster_wide
+from sim.manifests.read.kustomizations import BuildInputs, kustomization_in, sources_of
 from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread, join_sets
 from sim.manifests.read.patches import is_named_like_a_patch, is_patch
 from sim.manifests.read.recognising import may_be_manifest
+from sim.manifests.workloads import WORKLOADS
 from sim.support.redaction import GATE
 from sim.support.wording import some
-from sim.topology.policy.files import ManifestErrors, found_files, read_text
-from sim.topology.policy.kustomizations import BuildInputs, kustomization_in, sources_of
-from sim.topology.policy.workloads import WORKLOADS
 
 _ACTION = re.compile(r"\{\{-?\s*(?:\.[A-Z]|\$|(?:if|range|with|include|define|template|end|toYaml|tpl)\b)")
 _VARIABLE = re.compile(r"\{\{|\$\{\w+|<%|#\{|\bname: +#")

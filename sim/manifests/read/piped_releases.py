@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from sim.manifests.read.documents import Parsed
 from sim.manifests.read.manifest_set import PipedSource
 from sim.manifests.read.templates import SOURCE
-from sim.topology.plain import at, labels
+from sim.support.plain import at, labels
 
 _RELEASE_LABELS = ("app.kubernetes.io/instance", "release")
 

@@ -13,8 +13,8 @@ from sim.manifests.read.chart_values import document_of, text_of
 from sim.manifests.read.manifest_set import Location
 from sim.manifests.read.repository import Repository
 from sim.servers.discovered.container import parse_image
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at, mapping
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at, mapping
 
 _MISSING_PARENT = re.compile(r"at <\$?\.Values\.([\w.]+)>:\s+nil pointer evaluating")
 _READ_VALUE = re.compile(r"\.Values\.([\w.]+\w)")

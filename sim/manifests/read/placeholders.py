@@ -9,8 +9,8 @@ from dataclasses import replace
 
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import Beyond, Cause, FieldPath, Manifest, ManifestSet, Unread
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at
 
 PLACEHOLDER = re.compile(r"(?<!\$)\$(?:\{([A-Za-z_]\w*)(?::?[-=]([^{}\n]*))?\}|([A-Z][A-Z0-9_]+\b))")
 _IN_OTHER_STYLES = re.compile(r"\{\{ ?([A-Za-z_]\w*) ?\}\}|<([A-Za-z][\w -]{0,60})>|\b__([A-Z]\w*?)__|#\{(\w+)\}#")

@@ -10,11 +10,11 @@ from functools import partial
 from pathlib import Path
 
 from sim.errors import BadInput
+from sim.manifests.policies.loading import Manifests, Written, manifests_of
+from sim.manifests.read.files import ManifestErrors, holds_deciding_kind, read_text, skimmed
+from sim.manifests.read.kustomizations import kustomization_in
 from sim.manifests.read.manifest_set import Cause, FieldPath, Manifest, ManifestSet, Unread, errors_of
 from sim.manifests.read.paths import read_paths
-from sim.topology.policy.files import ManifestErrors, holds_deciding_kind, read_text, skimmed
-from sim.topology.policy.kustomizations import kustomization_in
-from sim.topology.policy.loading import Manifests, Written, manifests_of
 
 _TYPE_FIELDS = frozenset({("kind",), ("apiVersion",)})
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from sim.manifests.read.chart_values import document_of, text_of
 from sim.manifests.read.manifest_set import Location
-from sim.topology.plain import at, mapping
+from sim.support.plain import at, mapping
 
 BUILT_IN_KINDS = (
     "apps/v1/Deployment",

@@ -6,8 +6,8 @@ import re
 from pathlib import Path
 
 from sim.manifests.read.chart_values import text_of
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at
 
 _OF_TOOLS = re.compile(
     r"(?:skaffold|backstage\.io|k3d\.io|eksctl\.io|kuttl\.dev|kpt\.dev|audit\.k8s\.io|kops\.k8s\.io|ctlptl\.dev"

@@ -19,9 +19,9 @@ from sim.errors import BadInput
 from sim.manifests.read.chart_dependencies import Chart, with_dependencies
 from sim.manifests.read.documents import parse_objects
 from sim.manifests.read.manifest_set import FieldPath
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import mapping
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.plain import mapping
 
 _MAX_UNPACKED_BYTES = 32 * 2**20
 _IN_AN_ACTION = rb"\{\{(?!-?\s*/\*)[^}]{0,2000}?(?<![\w.$\"-])"

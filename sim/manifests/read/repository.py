@@ -14,9 +14,9 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.manifests.read.chart_values import document_in, text_of
+from sim.manifests.read.files import found_files
 from sim.manifests.read.recognising import is_never_deployed
-from sim.topology.plain import at
-from sim.topology.policy.files import found_files
+from sim.support.plain import at
 
 CHART_FILE = "Chart.yaml"
 _REMOTE = re.compile(r"^\s*url\s*=\s*(\S+)", re.MULTILINE)

@@ -7,14 +7,14 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.manifests.read.documents import Parsed, Prepare, parse_objects
+from sim.manifests.read.files import MAX_FILE_BYTES
 from sim.manifests.read.manifest_set import FieldPath, Location, Manifest, ManifestSet
 from sim.manifests.read.paths import failure_of
 from sim.manifests.read.piped_releases import sources_in
 from sim.manifests.read.repository import Repository
 from sim.manifests.read.templates import SOURCE, Templates
 from sim.support.decoding import UndecodableError, decode_text
-from sim.topology.plain import at
-from sim.topology.policy.files import MAX_FILE_BYTES
+from sim.support.plain import at
 
 STANDARD_INPUT = "<stdin>"
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from sim.manifests.read.values import amount, entries, mapping
-from sim.topology.marked_yaml import Plain
+from sim.support.marked_yaml import Plain
 
 Manifest = Mapping[str, Any]
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import entries, labels, mapping, texts
-from sim.topology.policy.objects import LabelSelector, Operator, Requirement
-from sim.topology.quantities import parse_quantity
+from sim.policies.objects import LabelSelector, Operator, Requirement
+from sim.support.marked_yaml import Plain
+from sim.support.plain import entries, labels, mapping, texts
+from sim.support.quantities import parse_quantity
 
 __all__ = ["amount", "entries", "labels", "mapping", "selector", "texts"]
 

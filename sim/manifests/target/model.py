@@ -10,8 +10,8 @@ from enum import StrEnum
 from sim.manifests.audit.answers import causes
 from sim.manifests.read.autoscalers import autoscalers
 from sim.manifests.target.stripping import Object
+from sim.support.object_id import ObjectId
 from sim.support.settings.target_settings import NodePool
-from sim.topology.object_id import ObjectId
 
 ZONE = "topology.kubernetes.io/zone"
 

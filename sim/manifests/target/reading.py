@@ -17,9 +17,9 @@ from sim.manifests.target.model import Target
 from sim.manifests.target.stripping import Object, in_target, is_needed, stripped
 from sim.nesting import parse_json
 from sim.support.decoding import UndecodableError, decode_text
+from sim.support.object_id import ObjectId
+from sim.support.plain import at, entries, mapping
 from sim.support.settings.target_settings import MAX_NODES, TargetSettings
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at, entries, mapping
 
 KINDS = "no,ns,po,deploy,sts,ds,jobs,hpa,svc,ing,pvc,pv,quota,limits,sc,pc,ingressclasses,runtimeclasses,apiservices"
 MAX_PODS = 30_000

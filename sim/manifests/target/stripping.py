@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from sim.manifests.read.kinds import is_cluster_wide
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at, entries, mapping
+from sim.support.object_id import ObjectId
+from sim.support.plain import at, entries, mapping
 
 Object = dict[str, Any]
 _Shape = Mapping[str, "_Shape | None"]

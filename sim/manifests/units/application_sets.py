@@ -20,8 +20,8 @@ from sim.manifests.read.go_templates import render_templates
 from sim.manifests.read.manifest_set import Manifest, ManifestSet, Unread
 from sim.manifests.read.values import entries, mapping, selector
 from sim.manifests.units.target import Deployer, Scope, Target, elsewhere
+from sim.support.marked_yaml import Plain, plain_yaml
 from sim.support.settings.journeys import texts_in
-from sim.topology.marked_yaml import Plain, plain_yaml
 
 Parameters = dict[str, Plain]
 _MAX_APPLICATIONS = 1000

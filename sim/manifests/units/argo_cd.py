@@ -13,6 +13,9 @@ from pathlib import Path
 
 from sim.manifests.read.chart_values import document_of
 from sim.manifests.read.charts import CHART_FILE, read_chart
+from sim.manifests.read.files import SUFFIXES, found_files
+from sim.manifests.read.kustomizations import kustomization_in
+from sim.manifests.read.kustomize import Recipe
 from sim.manifests.read.manifest_set import Cause, FieldPath, Manifest, ManifestSet, Unread
 from sim.manifests.read.paths import in_namespace
 from sim.manifests.read.placeholders import substituted
@@ -29,11 +32,8 @@ from sim.manifests.units.target import (
     read_recipe,
 )
 from sim.nesting import require_shallow_settings
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at, entries, mapping, texts
-from sim.topology.policy.files import SUFFIXES, found_files
-from sim.topology.policy.kustomizations import kustomization_in
-from sim.topology.policy.kustomize import Recipe
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at, entries, mapping, texts
 
 Source = Mapping[str, Plain]
 _AS_IN_KUSTOMIZE = ("namePrefix", "nameSuffix", "namespace", "commonLabels", "commonAnnotations", "patches", "replicas")

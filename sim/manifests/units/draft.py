@@ -9,12 +9,12 @@ from itertools import count
 from pathlib import Path
 
 from sim.manifests.read.chart_values import text_of
+from sim.manifests.read.files import found_files
+from sim.manifests.read.kustomizations import kustomization_in
 from sim.manifests.read.recognising import may_be_manifest
 from sim.manifests.units.finding import Unit
 from sim.manifests.units.part import Guess, Part
 from sim.support.settings.toml_text import printable_text, toml_value
-from sim.topology.policy.files import found_files
-from sim.topology.policy.kustomizations import kustomization_in
 
 DRAFT_FILE = "deployments.toml"
 _HEAD = "# A draft for sim.toml. Keep what you deploy, the default first, and check each guess.\n"

@@ -44,9 +44,9 @@ from sim.manifests.units.roots import grouped_as_deployed
 from sim.manifests.units.target import Scope
 from sim.nesting import require_shallow_settings
 from sim.result import NOWHERE, Place
+from sim.support.object_id import ObjectId
+from sim.support.problems import suggest
 from sim.support.wording import some
-from sim.topology.object_id import ObjectId
-from sim.topology.validation.problems import suggest
 
 _LISTED = 20
 

@@ -11,7 +11,10 @@ from pathlib import Path
 from sim.manifests.discover.containers import content_of
 from sim.manifests.read.chart_values import document_of
 from sim.manifests.read.charts import CHART_FILE, read_chart
+from sim.manifests.read.files import found_files
 from sim.manifests.read.kinds import is_custom
+from sim.manifests.read.kustomizations import NAMES, kustomization_in
+from sim.manifests.read.kustomize import Recipe
 from sim.manifests.read.manifest_set import Cause, Manifest, ManifestSet, Unread
 from sim.manifests.read.objects import generated_keys
 from sim.manifests.read.paths import in_namespace
@@ -28,14 +31,11 @@ from sim.manifests.units.target import (
     read_recipe,
 )
 from sim.manifests.units.version_ranges import is_in_range, numbers_of
+from sim.manifests.workloads import WORKLOADS
 from sim.nesting import require_shallow_settings
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at, entries, labels, mapping, texts
 from sim.support.wording import listed
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at, entries, labels, mapping, texts
-from sim.topology.policy.files import found_files
-from sim.topology.policy.kustomizations import NAMES, kustomization_in
-from sim.topology.policy.kustomize import Recipe
-from sim.topology.policy.workloads import WORKLOADS
 
 _AS_IN_KUSTOMIZE = {"targetNamespace": "namespace"} | {
     key: key for key in ("namePrefix", "nameSuffix", "patches", "images")

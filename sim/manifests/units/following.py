@@ -14,7 +14,7 @@ from sim.manifests.units import argo_cd, flux
 from sim.manifests.units.application_sets import APPLICATION_SET
 from sim.manifests.units.other_deployers import OTHER_DEPLOYERS
 from sim.manifests.units.target import Deployer, Scope, Target, elsewhere
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 DEPLOYERS = {
     (deployer.group, deployer.kind): deployer

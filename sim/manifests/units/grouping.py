@@ -16,11 +16,11 @@ from pathlib import Path
 from sim.manifests.read.manifest_set import Manifest, in_cluster
 from sim.manifests.read.recognising import OF_ENVIRONMENTS, environment_named
 from sim.manifests.units.part import Part, Root, variant_of
+from sim.manifests.workloads import WORKLOADS
 from sim.servers.discovered.container import parse_image
 from sim.servers.stores import STORES
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at, entries, labels
-from sim.topology.policy.workloads import WORKLOADS
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at, entries, labels
 
 ENVIRONMENT = "environment"
 _SHARED_BY_ALL = frozenset({"Namespace", "CustomResourceDefinition"})

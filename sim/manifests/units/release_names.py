@@ -11,9 +11,9 @@ from sim.manifests.read.charts import DEFAULT_RELEASE
 from sim.manifests.read.manifest_set import in_cluster
 from sim.manifests.units.grouping import is_workload
 from sim.manifests.units.part import Part
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at, labels
-from sim.topology.policy.workloads import WORKLOADS
+from sim.manifests.workloads import WORKLOADS
+from sim.support.object_id import ObjectId
+from sim.support.plain import at, labels
 
 _LONGEST_NAME = 53
 

@@ -11,7 +11,7 @@ from sim.manifests.discover.operated import operator_of
 from sim.manifests.read.manifest_set import in_cluster
 from sim.manifests.units.grouping import ENVIRONMENT, Group, group_of, group_parts, is_workload, merged_groups
 from sim.manifests.units.part import Part
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 NEEDED_KINDS = frozenset({"Service", "Secret", "SealedSecret", "ConfigMap", "PersistentVolumeClaim"})
 

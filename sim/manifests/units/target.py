@@ -9,14 +9,14 @@ from pathlib import Path
 from sim.manifests.read.builds import read_build
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.read.documents import Prepare
+from sim.manifests.read.files import MAX_FILES
+from sim.manifests.read.kustomizations import inputs_of
+from sim.manifests.read.kustomize import Recipe
 from sim.manifests.read.manifest_set import Cause, Manifest, ManifestSet, Unread, join_sets
 from sim.manifests.read.paths import read_file
 from sim.manifests.read.repository import Repository
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import texts
-from sim.topology.policy.files import MAX_FILES
-from sim.topology.policy.kustomizations import inputs_of
-from sim.topology.policy.kustomize import Recipe
+from sim.support.marked_yaml import Plain
+from sim.support.plain import texts
 
 
 @dataclass(frozen=True, slots=True)

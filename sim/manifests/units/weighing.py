@@ -19,7 +19,7 @@ from sim.manifests.read.repository import CHART_FILE, Repository
 from sim.manifests.units.finding import Unit
 from sim.manifests.units.part import variant_of
 from sim.result import Result, Severity, Step
-from sim.topology.plain import at, texts
+from sim.support.plain import at, texts
 from sim.verdict import Status
 
 _ABOUT_ACCOUNTS = frozenset(

@@ -1,1 +1,1 @@
-"""The charts and tables of the report page, drawn as SVG and HTML from a scenario's history."""
+"""Charts and tables, drawn as SVG and HTML."""

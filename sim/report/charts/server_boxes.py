@@ -7,9 +7,9 @@ from dataclasses import dataclass
 
 from markupsafe import Markup
 
-from sim.backends.server_rows import ServerRow
 from sim.report.charts.svg import box, clipped, element, text
 from sim.report.labels import FIDELITY_MARKS, FIDELITY_WORDS
+from sim.stacks.server_rows import ServerRow
 from sim.topology.model import NotSimulated
 
 RUNNING = frozenset({"ready", "running"})

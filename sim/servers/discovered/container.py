@@ -7,9 +7,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath
 
-from sim.topology import plain
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
+from sim.support import plain
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 
 FieldPath = tuple[str | int, ...]
 """Keys and indexes that lead from an object to one of its fields."""

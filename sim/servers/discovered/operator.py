@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim.topology.marked_yaml import Plain
+from sim.support.marked_yaml import Plain
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from dataclasses import replace
 import yaml
 
 from sim.servers.discovered.container import Container, Value, text_of
-from sim.topology import plain
+from sim.support import plain
 
 _BITNAMI_FILE = "/opt/bitnami/mongodb/conf/mongodb.conf"
 _NAMED_FILE = re.compile(r"""(?:^|\s)(?:--config[= ]|-f )\s*["']?([^\s"']+)""")

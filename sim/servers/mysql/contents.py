@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any
 
 from sim.servers.mysql import row_literals, stored_objects
-from sim.servers.mysql.backup.session import backticked
+from sim.servers.mysql.dump_session import backticked
 from sim.servers.mysql.row_literals import Columns
 from sim.servers.mysql.stored_objects import Session, StoredObjects
 

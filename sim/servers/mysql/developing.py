@@ -21,8 +21,8 @@ from sim.servers.discovered.developing import (
 )
 from sim.servers.discovered.login import Credentials
 from sim.servers.mysql import contents, driver, holders, row_literals, stored_objects
-from sim.servers.mysql.backup.session import backticked
 from sim.servers.mysql.client import SYSTEM_SCHEMAS
+from sim.servers.mysql.dump_session import backticked
 from sim.servers.mysql.ledger import connect_as_root_if_possible
 
 _CLIENT = ("sh", "-c", 'exec "$(command -v mariadb || echo mysql)" "$@"', "sh", "--default-character-set=utf8mb4")

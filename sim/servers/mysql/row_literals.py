@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from sim.servers.mysql.backup.session import backticked
+from sim.servers.mysql.dump_session import backticked
 
 Columns = Mapping[str, str]
 """The type of each column that can be written."""

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from sim.servers.mysql.backup.session import backticked
+from sim.servers.mysql.dump_session import backticked
 
 Ask = Callable[[str], tuple[tuple[Any, ...], ...]]
 """Statement → its rows, on one connection to the schema."""

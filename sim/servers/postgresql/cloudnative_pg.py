@@ -7,8 +7,8 @@ from typing import Any
 
 from sim.servers.discovered.operator import Operator, SecretAccount
 from sim.servers.postgresql.inspection import SUPERUSER
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at, entries
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at, entries
 
 _COPYING = ("recovery", "pg_basebackup")
 _OUTSIDE = ("backup", "plugins", "externalClusters", "replica")

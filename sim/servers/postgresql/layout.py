@@ -6,7 +6,7 @@ import re
 
 from sim.servers.discovered.container import Container, Mount, parse_image, text_of
 from sim.servers.discovered.store import DataDirectory, RefusedMount
-from sim.topology.plain import at, entries
+from sim.support.plain import at, entries
 
 HOME = "/var/lib/postgresql"
 _OLD_DIRECTORY = f"{HOME}/data"

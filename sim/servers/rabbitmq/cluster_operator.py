@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from sim.servers.discovered.operand import Operand
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at, entries, labels, mapping
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at, entries, labels, mapping
 
 LEGACY_PROBE = "rabbitmq.com/legacy-startup-probe"
 """Without this annotation the operator, from 2.22 on, probes an HTTP path that older servers lack."""

@@ -1,0 +1,1 @@
+"""A plan: the pods of one stack, with their addresses, files and limits."""

@@ -6,15 +6,8 @@ import ipaddress
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
+from sim.policies.objects import Cluster, Namespace, NetworkPolicy, Pod, PodPort, Protocol
 from sim.topology.plan.model import Plan, ServerSpec
-from sim.topology.policy.objects import (
-    Cluster,
-    Namespace,
-    NetworkPolicy,
-    Pod,
-    PodPort,
-    Protocol,
-)
 
 DNS_NAMESPACE = "kube-system"
 DNS_LABELS = {"k8s-app": "kube-dns"}

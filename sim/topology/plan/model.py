@@ -11,11 +11,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal
 
-from sim.topology.policy.objects import NetworkPolicy
+from sim.policies.objects import NetworkPolicy
 from sim.topology.resolved_image import ResolvedImage
 
 ServerKind = str
-"""A key of :data:`sim.servers.kinds.KINDS`."""
+"""A key of :data:`sim.documented.servers.kinds.KINDS`."""
 
 LOOPBACK = "127.0.0.1"
 """Where a stack's ports are published."""

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from sim.support.problems import Path, shown
+from sim.support.quantities import format_cpu, format_memory
 from sim.topology.fields import Resources
 from sim.topology.model import Topology
 from sim.topology.promql import expression_problem
-from sim.topology.quantities import format_cpu, format_memory
 from sim.topology.validation.findings import Finding, duplicates
-from sim.topology.validation.problems import Path, shown
 
 _FAIL2BAN = "fail2ban"
 MIN_LIMIT_BYTES = 6 * 2**20  # container engines refuse a lower memory limit

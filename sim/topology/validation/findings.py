@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
-from sim.topology.validation.problems import Path, shown, spell_path, suggest
+from sim.support.problems import Path, shown, spell_path, suggest
 
 
 @dataclass(frozen=True, slots=True)

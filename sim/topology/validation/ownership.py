@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from sim.support.problems import Path
 from sim.topology.model import Topology
 from sim.topology.validation.findings import Finding, duplicates, unknown
-from sim.topology.validation.problems import Path
 
 
 def database_findings(topology: Topology) -> Iterator[Finding]:

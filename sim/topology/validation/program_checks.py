@@ -6,13 +6,13 @@ import re
 from collections.abc import Iterator
 
 from sim.services.contract import environment as contract
+from sim.support.problems import Path, shown, suggest
+from sim.support.quantities import format_memory
 from sim.topology import programs
 from sim.topology.model import Gateway, Service, Topology
 from sim.topology.program import ENTRY_ID, ServiceDrill
-from sim.topology.quantities import format_memory
 from sim.topology.validation.consistency import MIN_LIMIT_BYTES
 from sim.topology.validation.findings import Finding, duplicates, unknown
-from sim.topology.validation.problems import Path, shown, suggest
 
 _AUTH = "auth"
 _SECRET_NAME = re.compile(r"[A-Za-z0-9][-_A-Za-z0-9]*")

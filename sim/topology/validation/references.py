@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import chain
 
+from sim.support.problems import Path
 from sim.topology.model import Topology
 from sim.topology.names import alertmanager_names, broker_node_names, cache_names, pod_names, prometheus_names
 from sim.topology.programs import host_names
@@ -23,7 +24,6 @@ from sim.topology.validation.consistency import (
 )
 from sim.topology.validation.findings import Finding, duplicates, unknown
 from sim.topology.validation.ownership import bucket_findings, cache_findings, database_findings, dependency_findings
-from sim.topology.validation.problems import Path
 from sim.topology.validation.program_checks import program_findings
 
 # Entries of the autoscaling table that are not services.

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from sim.support.problems import Path
 from sim.topology.metrics import never_firing
 from sim.topology.model import DisruptionBudget, Topology
 from sim.topology.programs import programs
 from sim.topology.validation.findings import Finding
-from sim.topology.validation.problems import Path
 
 _HEALTH_PATH = "/health"
 

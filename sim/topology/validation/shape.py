@@ -10,11 +10,11 @@ from typing import Any, get_args
 from pydantic import ValidationError
 from pydantic_core import ErrorDetails
 
+from sim.support.marked_yaml import MarkedDocument, Plain, Position
+from sim.support.problems import Path, Problem, near, shown, suggest
+from sim.support.unit_spellings import NO_UNIT, advice
 from sim.topology.fields import Frozen
-from sim.topology.marked_yaml import MarkedDocument, Plain, Position
 from sim.topology.model import Topology
-from sim.topology.validation.problems import Path, Problem, near, shown, suggest
-from sim.topology.validation.spellings import NO_UNIT, advice
 
 _PATTERNS = {
     r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$": "lower-case letters, digits and inner dashes",

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sim.manifests.discover.supplied import is_supplied
 from sim.result import Result, Step
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verdict import Status
 from sim.verify.checks.judge import LIVE_STEPS, Evidence
 from sim.verify.checks.predicted.upgrade import PREFIX as OF_AN_UPGRADE

@@ -9,12 +9,12 @@ from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
+from sim.manifests.policies.kinds import decides_elsewhere
 from sim.not_checked import NotChecked
 from sim.result import NOWHERE, Details, Origin, Place
 from sim.servers.discovered.container import Container
+from sim.support.object_id import ObjectId
 from sim.support.wording import listed
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.kinds import decides_elsewhere
 from sim.verdict import Fidelity
 from sim.verify.checks.telling_lines import telling_lines
 from sim.verify.events.common import NotReady

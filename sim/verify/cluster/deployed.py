@@ -9,12 +9,12 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from sim.backends.kubernetes.drilled import DrilledCluster, Provided
-from sim.backends.kubernetes.ephemeral import egress
-from sim.backends.kubernetes.inspection.pod_status import statuses_after_init
-from sim.backends.kubernetes.inspection.readiness import has_condition
-from sim.backends.kubernetes.probing.relay import Relay
-from sim.backends.kubernetes.resources import PODS, Object, name_of
+from sim.cluster.drilled import DrilledCluster, Provided
+from sim.cluster.ephemeral import egress
+from sim.cluster.inspection.pod_status import statuses_after_init
+from sim.cluster.inspection.readiness import has_condition
+from sim.cluster.probing.relay import Relay
+from sim.cluster.resources import PODS, Object, name_of
 from sim.errors import Refused, SimError
 from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
@@ -22,9 +22,9 @@ from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.supplied import is_supplied
 from sim.report.printable import printable
 from sim.support.contention import Contention, Meter, NoMeter
+from sim.support.object_id import ObjectId
 from sim.support.redaction import without_generated_passwords
 from sim.support.waiting_text import waiting_text
-from sim.topology.object_id import ObjectId
 from sim.verdict import Fidelity, furthest
 from sim.verify.checks.doubts.failure import NETWORK_ERROR, NOT_PULLED
 from sim.verify.checks.doubts.on_foreign_nodes import doubt_about_api_server, doubt_about_scheduling

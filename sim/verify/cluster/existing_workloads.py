@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.resources import SECRETS, Object, namespace_of
+from sim.cluster.api import KubernetesApi
+from sim.cluster.resources import SECRETS, Object, namespace_of
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.autoscalers import AUTOSCALERS
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.pod_sources import source_references
 from sim.verify.cluster.view import View
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 
-from sim.backends.kubernetes.api import NOT_FOUND, STRATEGIC_MERGE_PATCH, KubernetesApi
-from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
+from sim.cluster.api import NOT_FOUND, STRATEGIC_MERGE_PATCH, KubernetesApi
+from sim.cluster.resources import PODS, Object, name_of, namespace_of
 from sim.errors import Refused
 
 _FINALIZER = "sim.local/held"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.resources import Object
 
 PROXIES = {
     "istio-proxy": "Istio",

@@ -9,8 +9,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from sim.backends.kubernetes.inspection.pod_status import container_statuses, is_ending, is_ready
-from sim.backends.kubernetes.resources import Object, name_of, uid_of
+from sim.cluster.inspection.pod_status import container_statuses, is_ending, is_ready
+from sim.cluster.resources import Object, name_of, uid_of
 from sim.verify.events.pods import STOPPED_BY_KUBELET
 
 _WAITING_FOR_GOOD = frozenset(

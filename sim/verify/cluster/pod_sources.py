@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.api import FORBIDDEN, KubernetesApi
-from sim.backends.kubernetes.resources import CONFIG_MAPS, SECRETS, Object
+from sim.cluster.api import FORBIDDEN, KubernetesApi
+from sim.cluster.resources import CONFIG_MAPS, SECRETS, Object
 from sim.errors import Refused
 from sim.manifests.discover.model import Workload
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 _KINDS = {
     **dict.fromkeys(("secret", "secretRef", "secretKeyRef"), "Secret"),

@@ -7,15 +7,15 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 
-from sim.backends.kubernetes.probing.http_clients import HttpClient, all_answers
-from sim.backends.kubernetes.probing.relay import Relay
-from sim.backends.kubernetes.resources import Object
 from sim.clock import Clock
+from sim.cluster.probing.http_clients import HttpClient, all_answers
+from sim.cluster.probing.relay import Relay
+from sim.cluster.resources import Object
 from sim.errors import RigError
 from sim.manifests.discover.connections.ingress_routes import public_hosts
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import ServicePort, Workload
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.symptoms.sightings import container_spec, probe_in
 

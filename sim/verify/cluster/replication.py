@@ -12,7 +12,7 @@ from sim.manifests.discover.model import Server
 from sim.servers.discovered.login import Login
 from sim.servers.discovered.persistence import expecting_known_answers
 from sim.servers.endpoint import Endpoint
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.view import Backend, View
 
 Connect = Callable[[str, int], Endpoint]

@@ -6,10 +6,10 @@ import math
 from contextlib import suppress
 from datetime import datetime
 
-from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.inspection.health import HEALTHY, health_of
-from sim.backends.kubernetes.inspection.pod_status import container_statuses, is_ending, is_ready, statuses_after_init
-from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
+from sim.cluster.api import KubernetesApi
+from sim.cluster.inspection.health import HEALTHY, health_of
+from sim.cluster.inspection.pod_status import container_statuses, is_ending, is_ready, statuses_after_init
+from sim.cluster.resources import PODS, Object, name_of, namespace_of
 from sim.errors import Refused
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.view import View

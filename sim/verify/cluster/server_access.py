@@ -6,8 +6,8 @@ import itertools
 from collections.abc import Collection
 from functools import partial
 
-from sim.backends.kubernetes.resources import name_of
-from sim.backends.kubernetes.shared.consent import NEVER, label_of
+from sim.cluster.resources import name_of
+from sim.cluster.shared.consent import NEVER, label_of
 from sim.errors import Unreachable
 from sim.manifests.discover.clusters import clients_of
 from sim.manifests.discover.model import Server, Service, ServicePort

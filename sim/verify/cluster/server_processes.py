@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import PurePosixPath
 
-from sim.backends.kubernetes.processes import ContainerState, PodContainer
+from sim.cluster.processes import ContainerState, PodContainer
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.recognition import Recognition

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.resources import Object
 
 PROBE = "readinessProbe"
 DELAY_FIELD = "initialDelaySeconds"

@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import cache as cache_of
 
-from sim.backends.kubernetes.cache import Cache
-from sim.backends.kubernetes.inspection.pod_status import is_ready
-from sim.backends.kubernetes.inspection.readiness import has_condition
-from sim.backends.kubernetes.resources import (
+from sim.cluster.cache import Cache
+from sim.cluster.inspection.pod_status import is_ready
+from sim.cluster.inspection.readiness import has_condition
+from sim.cluster.resources import (
     DAEMON_SETS,
     DEPLOYMENTS,
     ENDPOINT_SLICES,
@@ -27,7 +27,7 @@ from sim.backends.kubernetes.resources import (
 from sim.errors import RigError
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.servers.stores import OPERANDS
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 CONTROLLERS = {resource.kind: resource for resource in (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, JOBS)}
 _CACHE_SYNC_TIMEOUT_S = 60.0

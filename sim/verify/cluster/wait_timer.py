@@ -7,9 +7,9 @@ import time
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 
-from sim.backends.kubernetes.inspection.pod_status import is_ending
+from sim.cluster.inspection.pod_status import is_ending
 from sim.manifests.discover.model import Workload
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.view import View
 

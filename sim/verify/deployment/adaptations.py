@@ -8,19 +8,19 @@ from dataclasses import dataclass, field
 from functools import reduce
 from typing import Any
 
-from sim.backends.kubernetes.drilled import ON_ANY_NODES, STAND_IN, Provided
-from sim.backends.kubernetes.resources import BETA_CLASS, Object
+from sim.cluster.drilled import ON_ANY_NODES, STAND_IN, Provided
+from sim.cluster.resources import BETA_CLASS, Object
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.volumes import mounted_pvcs, node_bound_volume
 from sim.manifests.read.objects import GENERATED
+from sim.manifests.workloads import WORKLOADS
 from sim.result import Replacement
 from sim.servers.discovered.container import Container
 from sim.servers.stores import OPERANDS
+from sim.support.object_id import ObjectId
 from sim.support.wording import listed
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.workloads import WORKLOADS
 from sim.verdict import Fidelity
 from sim.verify.deployment.kernel_tuning import only_tunes_the_kernel
 from sim.verify.images import wanted_image

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.backends.kubernetes.shared import consent
+from sim.cluster.shared import consent
 from sim.servers.rabbitmq.cluster_operator import LEGACY_PROBE
 from sim.verify.deployment.pruning import SELECTED, VALUE, Fields, fields, one_of, only_with
 

@@ -7,16 +7,16 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
-from sim.backends.kubernetes.api import NOT_FOUND, KubernetesApi
-from sim.backends.kubernetes.applying import Applier, in_order
-from sim.backends.kubernetes.resources import JOBS, NAMESPACES, Object, name_of
+from sim.cluster.api import NOT_FOUND, KubernetesApi
+from sim.cluster.applying import Applier, in_order
+from sim.cluster.resources import JOBS, NAMESPACES, Object, name_of
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.kinds import is_cluster_wide, is_custom
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.deployment import egress_block
 from sim.verify.deployment.reuse import Earlier

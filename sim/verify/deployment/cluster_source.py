@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 
-from sim.backends.containers.engine import connect
-from sim.backends.kubernetes.api import Context, KubernetesApi
-from sim.backends.kubernetes.control_plane.prerequisites import require_fit_engine
-from sim.backends.kubernetes.drilled import DrilledCluster
-from sim.backends.kubernetes.ephemeral.cluster import ephemeral_cluster
-from sim.backends.kubernetes.ephemeral.site import Site
-from sim.backends.kubernetes.ephemeral.storage import require_new_volumes
-from sim.backends.kubernetes.own_cluster import own_cluster
-from sim.backends.kubernetes.resources import NAMESPACES, name_of
-from sim.backends.kubernetes.shared.cluster import shared_cluster
+from sim.cluster.api import Context, KubernetesApi
+from sim.cluster.control_plane.prerequisites import require_fit_engine
+from sim.cluster.drilled import DrilledCluster
+from sim.cluster.ephemeral.cluster import ephemeral_cluster
+from sim.cluster.ephemeral.site import Site
+from sim.cluster.ephemeral.storage import require_new_volumes
+from sim.cluster.own_cluster import own_cluster
+from sim.cluster.resources import NAMESPACES, name_of
+from sim.cluster.shared.cluster import shared_cluster
+from sim.engine.connection import connect
 from sim.topology.load import read_topology_file
 from sim.verify.context import Verification
 from sim.verify.deployment.confinement import namespaces_for

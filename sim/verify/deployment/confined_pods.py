@@ -6,13 +6,13 @@ import re
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 
-from sim.backends.kubernetes.ephemeral import egress
-from sim.backends.kubernetes.probing.containers import NOBODY, PYTHON, source_of
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.ephemeral import egress
+from sim.cluster.probing.containers import NOBODY, PYTHON, source_of
+from sim.cluster.resources import Object
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.servers.discovered.container import Container, parse_image
-from sim.topology.plain import texts
+from sim.support.plain import texts
 from sim.verify.deployment.adaptations import mapping_at, mappings_in
 from sim.verify.deployment.allow_list import DOWNWARD_PREFIX, POD_METADATA, VOLUME_SOURCES
 from sim.verify.deployment.pruning import Pruner
@@ -99,12 +99,12 @@ def _narrow_term(term: Object, run: str, namespaces: Collection[str]) -> None:
 def turn_into_stand_in(spec: Object, container: Container, workload: Workload, image: str) -> None:
     """Makes the container run the stand-in.
 
-    On sim's own nodes admission does that; see :mod:`sim.backends.kubernetes.nodes.admission`.
+    On sim's own nodes admission does that; see :mod:`sim.cluster.nodes.admission`.
     """
     ports = [port.get("containerPort") for port in mappings_in(spec.get("ports")) if port.get("protocol") != "UDP"]
     ports += _turn_probes_into_tcp(spec)
     must_exit = not spec.get("restartPolicy") if container.init else workload.runs_to_completion
-    program = source_of("sim.backends.kubernetes.probing.in_pod.stand_in")
+    program = source_of("sim.cluster.probing.in_pod.stand_in")
     numbers = sorted({str(port) for port in ports if isinstance(port, int)})
     spec["image"] = image
     spec["command"] = [*PYTHON, "pass"] if must_exit else [*PYTHON, program, *numbers]

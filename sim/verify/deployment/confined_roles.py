@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from sim.backends.kubernetes.resources import Object, namespace_of
-from sim.topology.plain import at, texts
+from sim.cluster.resources import Object, namespace_of
+from sim.support.plain import at, texts
 from sim.verify.deployment.adaptations import mappings_in
 
 _READ_VERBS = ("get", "list", "watch")

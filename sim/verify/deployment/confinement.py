@@ -6,18 +6,18 @@ import copy
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 
-from sim.backends.kubernetes.drilled import STAND_IN
-from sim.backends.kubernetes.ephemeral import egress
-from sim.backends.kubernetes.operators.external_secrets import generated_secrets
-from sim.backends.kubernetes.probing import own_pods
-from sim.backends.kubernetes.resources import NETWORK_POLICIES, Object
+from sim.cluster.drilled import STAND_IN
+from sim.cluster.ephemeral import egress
+from sim.cluster.operators.external_secrets import generated_secrets
+from sim.cluster.probing import own_pods
+from sim.cluster.resources import NETWORK_POLICIES, Object
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.values import labels
 from sim.servers.stores import OPERANDS
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.deployment import allow_list, confined_pods, confined_roles
 from sim.verify.deployment.adaptations import (
     Adapted,

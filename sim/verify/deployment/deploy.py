@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from itertools import chain
 
-from sim.backends.containers.saved.cluster_state import APPLIED_FILE
-from sim.backends.kubernetes.cache import Cache
-from sim.backends.kubernetes.probing.relay import relay_in
-from sim.backends.kubernetes.resources import NETWORK_POLICIES
+from sim.cluster.cache import Cache
+from sim.cluster.probing.relay import relay_in
+from sim.cluster.resources import NETWORK_POLICIES
 from sim.history import History
-from sim.report.stored_files import HISTORY_FILE
+from sim.stacks.saved.cluster_state import APPLIED_FILE
+from sim.support.stored_files import HISTORY_FILE
 from sim.verify.checks.judge import Evidence
 from sim.verify.cluster import held_pods
 from sim.verify.cluster.deployed import Deployed

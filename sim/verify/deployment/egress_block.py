@@ -6,25 +6,16 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 
-from sim.backends.kubernetes.drilled import DrilledCluster
-from sim.backends.kubernetes.ephemeral import egress
-from sim.backends.kubernetes.ephemeral.cluster import POD_SECURITY
-from sim.backends.kubernetes.inspection.pod_status import has_ended
-from sim.backends.kubernetes.probing import own_pods
-from sim.backends.kubernetes.probing.containers import NOBODY
-from sim.backends.kubernetes.probing.in_pod.egress import SECOND_INTERFACE_EXIT_CODE
-from sim.backends.kubernetes.probing.relay import ready_pod
-from sim.backends.kubernetes.resources import (
-    DEPLOYMENTS,
-    NETWORK_POLICIES,
-    PODS,
-    SERVICES,
-    Object,
-    name_of,
-    namespace_of,
-    uid_of,
-)
 from sim.clock import SystemClock
+from sim.cluster.drilled import DrilledCluster
+from sim.cluster.ephemeral import egress
+from sim.cluster.ephemeral.cluster import POD_SECURITY
+from sim.cluster.inspection.pod_status import has_ended
+from sim.cluster.probing import own_pods
+from sim.cluster.probing.containers import NOBODY
+from sim.cluster.probing.in_pod.egress import SECOND_INTERFACE_EXIT_CODE
+from sim.cluster.probing.relay import ready_pod
+from sim.cluster.resources import DEPLOYMENTS, NETWORK_POLICIES, PODS, SERVICES, Object, name_of, namespace_of, uid_of
 from sim.errors import Refused, RigError
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory

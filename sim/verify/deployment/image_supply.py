@@ -10,15 +10,15 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TypeVar
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.building import new_stop, stop_builds
-from sim.backends.images.own_build import build_image
-from sim.backends.images.registry import Registries
-from sim.backends.images.resolution import ImageUnavailableError
-from sim.backends.kubernetes.documented_images import absent_images, still_to_pull
-from sim.backends.kubernetes.drilled import DrilledCluster, Provided
-from sim.backends.kubernetes.nodes.images import prepare_for_nodes
-from sim.backends.kubernetes.resources import NODES
+from sim.cluster.documented_images import absent_images, still_to_pull
+from sim.cluster.drilled import DrilledCluster, Provided
+from sim.cluster.nodes.images import prepare_for_nodes
+from sim.cluster.resources import NODES
+from sim.engine.connection import connect
+from sim.engine.images.building import new_stop, stop_builds
+from sim.engine.images.own_build import build_image
+from sim.engine.images.registry import Registries
+from sim.engine.images.resolution import ImageUnavailableError
 from sim.history import Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.servers.discovered.container import parse_image

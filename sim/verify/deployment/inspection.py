@@ -8,16 +8,16 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
 
-from sim.backends.kubernetes.resources import Object, name_of
+from sim.cluster.resources import Object, name_of
 from sim.errors import SimError, Unreachable
 from sim.manifests.discover.clusters import clusters_of
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.observed import Observed, with_sources
 from sim.servers.discovered.container import text_of
 from sim.servers.discovered.login import Credentials, Login
+from sim.support.object_id import ObjectId
 from sim.support.redaction import GATE
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.checks.accepted.accounts import client_accounts
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_accounts import candidates_for

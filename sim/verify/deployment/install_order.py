@@ -14,7 +14,7 @@ from sim.manifests.discover.connections.dependencies import dependencies, reacha
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 _HELM_HOOK = "helm.sh/hook"
 _HELM_WEIGHT = "helm.sh/hook-weight"

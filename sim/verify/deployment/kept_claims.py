@@ -6,19 +6,10 @@ import re
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.api import STRATEGIC_MERGE_PATCH, KubernetesApi
-from sim.backends.kubernetes.applying import Applier
-from sim.backends.kubernetes.resources import (
-    CLAIMS,
-    NAMESPACES,
-    PODS,
-    STATEFUL_SETS,
-    Object,
-    name_of,
-    namespace_of,
-    uid_of,
-)
-from sim.topology.plain import at
+from sim.cluster.api import STRATEGIC_MERGE_PATCH, KubernetesApi
+from sim.cluster.applying import Applier
+from sim.cluster.resources import CLAIMS, NAMESPACES, PODS, STATEFUL_SETS, Object, name_of, namespace_of, uid_of
+from sim.support.plain import at
 
 
 @dataclass(frozen=True, slots=True)

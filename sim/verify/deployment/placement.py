@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from sim.backends.kubernetes.drilled import DrilledCluster
-from sim.backends.kubernetes.resources import NODES, Object, name_of
+from sim.cluster.drilled import DrilledCluster
+from sim.cluster.resources import NODES, Object, name_of
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries

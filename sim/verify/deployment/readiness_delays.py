@@ -13,8 +13,8 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.probes import probe_number
 from sim.servers.discovered.container import Container, text_of
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at
+from sim.support.object_id import ObjectId
+from sim.support.plain import at
 from sim.verify.cluster.shortened_delay import DELAY_FIELD, PROBE, Delay
 from sim.verify.deployment.adaptations import Adapted, mapping_at
 

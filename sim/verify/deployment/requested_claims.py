@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from sim.backends.kubernetes.ephemeral.storage import Claim
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.ephemeral.storage import Claim
+from sim.cluster.resources import Object
 from sim.manifests.discover.inventory import Inventory
 from sim.servers.discovered.operand import Operand
 from sim.servers.stores import OPERANDS
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at
+from sim.support.object_id import ObjectId
+from sim.support.plain import at
 from sim.verify.deployment.adaptations import Supply, adapt, claim_templates_in, ephemeral_claims_in, mappings_in
 from sim.verify.deployment.confinement import why_not_applied
 

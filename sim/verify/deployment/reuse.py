@@ -10,29 +10,20 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from sim.backends.kubernetes.api import NOT_FOUND
-from sim.backends.kubernetes.applying import Applier
-from sim.backends.kubernetes.inspection.pod_status import is_ready
-from sim.backends.kubernetes.inspection.readiness import has_condition
-from sim.backends.kubernetes.probing.own_pods import ROLE
-from sim.backends.kubernetes.resources import (
-    CLAIMS,
-    NETWORK_POLICIES,
-    PODS,
-    Object,
-    Resource,
-    name_of,
-    namespace_of,
-    uid_of,
-)
+from sim.cluster.api import NOT_FOUND
+from sim.cluster.applying import Applier
+from sim.cluster.inspection.pod_status import is_ready
+from sim.cluster.inspection.readiness import has_condition
+from sim.cluster.probing.own_pods import ROLE
+from sim.cluster.resources import CLAIMS, NETWORK_POLICIES, PODS, Object, Resource, name_of, namespace_of, uid_of
 from sim.errors import Refused
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.updates import HOLD_DATA, immutable_changes, is_made_anew, merge_patch
+from sim.support.object_id import ObjectId
+from sim.support.plain import at, entries, walk
 from sim.support.waiting import poll, wait_until
 from sim.support.wording import some
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at, entries, walk
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.rollout import revision_of
 from sim.verify.cluster.view import owner_of

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from sim.backends.kubernetes.resources import Object
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at, entries, mapping
+from sim.cluster.resources import Object
+from sim.support.object_id import ObjectId
+from sim.support.plain import at, entries, mapping
 
 _MESH_LABELS = ("istio-injection", "istio.io/", "kuma.io/")
 """On a namespace they enrol its pods in a service mesh, so they are dropped even if a selector needs them."""

@@ -6,12 +6,12 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from itertools import chain
 
-from sim.backends.kubernetes.inspection.pod_status import restarts_after_init, statuses_after_init
-from sim.backends.kubernetes.resources import Object, name_of
+from sim.cluster.inspection.pod_status import restarts_after_init, statuses_after_init
+from sim.cluster.resources import Object, name_of
 from sim.manifests.discover.connections.dependencies import is_program, probe_paths
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.permissions import has_role
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import outcome_of

@@ -7,15 +7,15 @@ import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from sim.backends.kubernetes.drilled import Activity, Provided
-from sim.backends.kubernetes.inspection.pod_status import is_ending
-from sim.backends.kubernetes.probing.relay import admit_clients
-from sim.backends.kubernetes.resources import JOBS, name_of, namespace_of
+from sim.cluster.drilled import Activity, Provided
+from sim.cluster.inspection.pod_status import is_ending
+from sim.cluster.probing.relay import admit_clients
+from sim.cluster.resources import JOBS, name_of, namespace_of
 from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import awaited_servers, likely_dependencies
 from sim.manifests.discover.model import Workload
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster import rollout
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.existing_workloads import secrets_of

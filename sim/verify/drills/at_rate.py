@@ -10,8 +10,8 @@ from dataclasses import dataclass, replace
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.not_checked import NotChecked
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.checks.fast import MIN_ANSWERS
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from sim.backends.containers.host_facts import HostLoad
-from sim.backends.kubernetes.inspection.machine_share import Footprint
+from sim.cluster.inspection.machine_share import Footprint
+from sim.engine.host_facts import HostLoad
 
 _MAX_COPIES = 6
 _MIN_WORK_S = 50.0

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import PurePosixPath
 
-from sim.backends.kubernetes.resources import name_of
+from sim.cluster.resources import name_of
 from sim.errors import SimError
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.servers import keeps_hostname

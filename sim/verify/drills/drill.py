@@ -7,13 +7,13 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 
-from sim.backends.effects import Effect
-from sim.backends.kubernetes.drilled import Activity, Undo
-from sim.backends.kubernetes.permissions import Disruption
-from sim.backends.kubernetes.resources import Object, name_of, uid_of
+from sim.cluster.drilled import Activity, Undo
+from sim.cluster.permissions import Disruption
+from sim.cluster.resources import Object, name_of, uid_of
 from sim.errors import SimError
 from sim.manifests.discover.model import Server, Workload
-from sim.topology.object_id import ObjectId
+from sim.stacks.effects import Effect
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import Recorder

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from sim.backends.effects import Effect
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.resources import Object
 from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.containers import read_containers
 from sim.manifests.discover.data_signs import sign_of_unkept_data
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries, mapping
+from sim.stacks.effects import Effect
 from sim.verify.cluster.mesh import PROXIES
 from sim.verify.drills.data_risks import TEMPORARY, observed_risks, predicted_risks, settled_risks, unasked_risk
 from sim.verify.drills.drill import Drill

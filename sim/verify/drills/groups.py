@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from sim.errors import RigError
 from sim.manifests.discover.connections.dependencies import dependencies
 from sim.manifests.discover.supplied import is_supplied
+from sim.support.object_id import ObjectId
 from sim.support.wording import some
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.observers.clients import needs_of
 from sim.verify.observers.sockets import Socket, list_sockets, peers_since

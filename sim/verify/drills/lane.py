@@ -10,7 +10,7 @@ from functools import partial
 from sim.errors import SimError
 from sim.manifests.discover.model import Workload
 from sim.support.contention import MOST_ATTEMPTS
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.checks.contention import shortage_behind
 from sim.verify.checks.unconfirmed import Unconfirmed
 from sim.verify.cluster.recorder import Recorder

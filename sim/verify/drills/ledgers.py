@@ -11,13 +11,13 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, field
 
-from sim.backends.effects import Effect
-from sim.backends.kubernetes.shared.consent import Consent
+from sim.cluster.shared.consent import Consent
 from sim.errors import SimError, Unreachable
 from sim.history import Outcome
 from sim.manifests.discover.model import Server
+from sim.stacks.effects import Effect
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.server_access import backends_of

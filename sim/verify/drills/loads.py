@@ -6,14 +6,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 
-from sim.actions.load.pacing import Progress
-from sim.actions.load.writing import Entries, writing
 from sim.checks import operations as ledger_ops
 from sim.checks.recovery import STEADY_SHARE
 from sim.errors import RigError
+from sim.load.pacing import Progress
+from sim.load.writing import Entries, writing
 from sim.manifests.discover.model import Workload
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.drills.drill import Attempt, Drill
 from sim.verify.drills.ledgers import Ledgers
 from sim.verify.drills.recovery import stop_all

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from sim.backends.kubernetes.shared.consent import Consent
+from sim.cluster.shared.consent import Consent
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.supplied import is_supplied
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.drills.drill import Drill, Target
 from sim.verify.drills.exemptions import reason_to_skip
 from sim.verify.drills.survey import Survey

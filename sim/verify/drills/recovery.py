@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from sim.actions.load.pacing import Progress
 from sim.checks.outages import HEAL, INJECT
+from sim.load.pacing import Progress
 from sim.manifests.discover.model import Workload
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import Recorder, outcome_of

@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
-from sim.backends.containers.host_facts import HostLoad
 from sim.clock import Clock
+from sim.engine.host_facts import HostLoad
 
 _POLL_S = 0.1
 _WINDOW_S = 1.5

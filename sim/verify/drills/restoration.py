@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from sim.backends.kubernetes.resources import CLAIMS, PODS, Object, name_of, namespace_of
+from sim.cluster.resources import CLAIMS, PODS, Object, name_of, namespace_of
 from sim.errors import RigError
+from sim.support.object_id import ObjectId
 from sim.support.waiting import wait_until
 from sim.support.wording import listed
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.shared_nodes import NodeUse
 from sim.verify.cluster.shortened_delay import Delay

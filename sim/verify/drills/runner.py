@@ -6,14 +6,14 @@ from collections.abc import Collection, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
 
-from sim.backends.effects import Effect
-from sim.backends.kubernetes.shared.consent import Consent
+from sim.cluster.shared.consent import Consent
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
+from sim.stacks.effects import Effect
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
 from sim.support.wording import counted, listed
-from sim.topology.object_id import ObjectId
 from sim.verify.checks.survives.attempts import drill_observations
 from sim.verify.checks.survives.data.durability import lost_with_its_pod
 from sim.verify.cluster.deployed import Deployed

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.drills.drill import Drill, Target
 from sim.verify.events.event import FIRST_COPY, LaneId
 

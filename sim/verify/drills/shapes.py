@@ -9,16 +9,16 @@ import json
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
-from sim.backends.kubernetes.drilled import Provided
+from sim.cluster.drilled import Provided
 from sim.manifests.discover.clusters import asked_by_clients
 from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.volumes import node_bound_volume
 from sim.manifests.read.values import mapping
 from sim.servers.discovered.container import Container
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at, entries
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.plain import at, entries
 from sim.verify.deployment.adaptations import claims_in
 from sim.verify.drills.survey import Survey
 

@@ -9,8 +9,8 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
+from sim.support.object_id import ObjectId
 from sim.support.shard_choice import ShardChoice
-from sim.topology.object_id import ObjectId
 from sim.verify.drills.drill import Drill
 from sim.verify.drills.faults import cut, delete, drain
 from sim.verify.drills.plan import Planned, turns_of

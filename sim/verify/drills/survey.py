@@ -6,12 +6,11 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 
-from sim.backends.effects import Effect
-from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.drilled import Work
-from sim.backends.kubernetes.permissions import permissions
-from sim.backends.kubernetes.resources import Object, Resource, name_of, namespace_of
-from sim.backends.kubernetes.shared.consent import Consent
+from sim.cluster.api import KubernetesApi
+from sim.cluster.drilled import Work
+from sim.cluster.permissions import permissions
+from sim.cluster.resources import Object, Resource, name_of, namespace_of
+from sim.cluster.shared.consent import Consent
 from sim.manifests.discover.clusters import Cluster, clusters_of
 from sim.manifests.discover.connections.dependencies import dependencies
 from sim.manifests.discover.containers import Sources
@@ -19,8 +18,9 @@ from sim.manifests.discover.data_signs import signs_by_workload
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.read.values import selector
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.objects import LabelSelector
+from sim.policies.objects import LabelSelector
+from sim.stacks.effects import Effect
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.view import View
 from sim.verify.observers.servers.persistence import Answers, ServerPod, servers_in
 

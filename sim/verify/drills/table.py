@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from sim.backends.kubernetes.permissions import Disruption
+from sim.cluster.permissions import Disruption
 from sim.verify.drills.drill import Drill
 from sim.verify.drills.faults import (
     cold_start,

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from sim.backends.probing.model import Reach
 from sim.history import Outcome
+from sim.stacks.probing.model import Reach
 from sim.verify.events import operations as ops
 from sim.verify.events.event import Event, Record, inline_for
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from sim.manifests.discover.operated import operator_of
 from sim.manifests.units.finding import Unit
 from sim.result import Result, Step
-from sim.topology.validation.problems import spell_path
+from sim.support.problems import spell_path
 from sim.verdict import Fidelity
 from sim.verify.fixes.change import Change, Edit, Finding, NoPatchError, Verb, value_at
 from sim.verify.fixes.costs import with_deployment_costs

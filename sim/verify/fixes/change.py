@@ -11,7 +11,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.result import Result
 from sim.servers.discovered.container import FieldPath
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 OWN_NAME = "<own name>"
 """A placeholder in an edit's value: the object's name in its source file, before an overlay adds a prefix."""

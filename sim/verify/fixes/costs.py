@@ -9,7 +9,7 @@ from dataclasses import replace
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.scaling import is_declared_cache
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.fixes.change import Change, Edit, Verb, value_at
 
 _STRATEGY = ("spec", "strategy")

@@ -7,9 +7,9 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any
 
+from sim.manifests.read import kustomizations
 from sim.manifests.units.finding import Unit
 from sim.servers.discovered.container import FieldPath
-from sim.topology.policy import kustomizations
 from sim.verify.fixes.change import Edit, NoPatchError, Verb, value_at
 from sim.verify.fixes.manifest_edits import ManifestPlacer, with_namespace_of
 from sim.verify.fixes.source_edits import SET_ELSEWHERE, SourceEdit

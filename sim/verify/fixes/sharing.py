@@ -11,7 +11,7 @@ from sim.manifests.read.manifest_set import Manifest
 from sim.manifests.read.ownership import chart_of
 from sim.manifests.units.finding import Unit
 from sim.result import Result, Step
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.fixes.candidates import STATIC_STEPS, Candidate, candidate_for
 from sim.verify.fixes.change import NoPatchError
 from sim.verify.fixes.chart_edits import DEFAULTS_FILE, values_files_of

@@ -10,7 +10,7 @@ from typing import Any
 
 from sim.manifests.read.manifest_set import Location
 from sim.servers.discovered.container import FieldPath
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.fixes import templates
 from sim.verify.fixes.change import OWN_NAME, OWN_SELECTOR, Edit, NoPatchError, Verb, listed_at, value_at
 from sim.verify.fixes.yaml_editor import as_texts, data_of, document, edited

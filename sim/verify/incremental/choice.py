@@ -6,8 +6,8 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from sim.result import Result, Step
+from sim.support.object_id import ObjectId
 from sim.support.settings.objectives import keys_for
-from sim.topology.object_id import ObjectId
 from sim.verdict import Status
 from sim.verify.checks.fast import SLOW_SERVER
 from sim.verify.checks.repeats import Repeat

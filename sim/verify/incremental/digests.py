@@ -18,12 +18,12 @@ from sim.errors import BadInput
 from sim.manifests.discover.clusters import writers_to
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
+from sim.manifests.policies.kinds import decides_elsewhere
 from sim.manifests.read.encrypted import generated_password
 from sim.manifests.read.objects import Objects, generated_keys
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 from sim.support.state_folder import state_root
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.kinds import decides_elsewhere
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.incremental.relations import Relations, strings_in
 from sim.verify.saved.inputs import Inputs, WorkloadInputs

@@ -10,7 +10,7 @@ from sim.errors import BadInput
 from sim.manifests.discover.inventory import Inventory
 from sim.result import NOWHERE, Replacement, Result, Step, StepRun
 from sim.servers.discovered.container import FieldPath
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verdict import Status
 from sim.verify.checks.coverage import Covered
 from sim.verify.checks.judge import LIVE_STEPS

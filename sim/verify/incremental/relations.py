@@ -13,10 +13,10 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, Workload
 from sim.manifests.read.kinds import is_cluster_wide, is_custom
 from sim.manifests.read.values import selector
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.plain import at
 from sim.support.settings.journeys import Journey
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at
 from sim.verify.observers.journeys.path import paths_of
 
 _BY_NAME = frozenset(

@@ -8,12 +8,12 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
 
-from sim.backends.images.offline import is_offline
-from sim.backends.images.server_versions import chosen_versions
-from sim.backends.kubernetes.inspection.image_ids import image_ids
+from sim.cluster.inspection.image_ids import image_ids
+from sim.engine.images.offline import is_offline
+from sim.engine.images.server_versions import chosen_versions
 from sim.errors import SimError
 from sim.result import Replacement, Step
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.context import Verification
 from sim.verify.deployment.image_supply import obtain_images
 from sim.verify.deployment.operators.choice import may_create_workloads

@@ -7,10 +7,10 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from sim.actions.load.pacing import Progress
-from sim.backends.kubernetes.inspection.pod_status import is_ending, is_ready
-from sim.backends.kubernetes.resources import name_of, uid_of
+from sim.cluster.inspection.pod_status import is_ending, is_ready
+from sim.cluster.resources import name_of, uid_of
 from sim.errors import SimError
+from sim.load.pacing import Progress
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of

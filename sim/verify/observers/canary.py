@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from sim.backends.kubernetes.probing import own_pods
-from sim.backends.kubernetes.probing.prober import PodProber, full_name
-from sim.backends.kubernetes.probing.relay import ready_pod
-from sim.backends.kubernetes.resources import NETWORK_POLICIES, PODS, Object, name_of
-from sim.backends.probing.model import Answer, Edge, Question, Reach
+from sim.cluster.probing import own_pods
+from sim.cluster.probing.prober import PodProber, full_name
+from sim.cluster.probing.relay import ready_pod
+from sim.cluster.resources import NETWORK_POLICIES, PODS, Object, name_of
+from sim.policies.objects import Protocol
+from sim.stacks.probing.model import Answer, Edge, Question, Reach
 from sim.support.waiting import poll
-from sim.topology.policy.objects import Protocol
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.events.isolation import Canary

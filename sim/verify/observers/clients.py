@@ -9,9 +9,9 @@ from dataclasses import dataclass, field
 from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import dependencies, is_program, may_serve
 from sim.manifests.discover.model import Workload
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
 from sim.support.wording import listed
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops

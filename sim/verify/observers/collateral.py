@@ -9,11 +9,11 @@ from functools import partial
 from http import HTTPStatus
 from itertools import takewhile
 
-from sim.backends.kubernetes.inspection.pod_status import is_ending, is_running
+from sim.cluster.inspection.pod_status import is_ending, is_running
 from sim.history import Observation, Outcome
 from sim.manifests.discover.model import Workload
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.checks.survives.requests import failed, fails_mostly
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder

@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from sim.history import Outcome
 from sim.manifests.discover.model import Server
 from sim.servers.discovered.usage_access import Waits
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.server_access import login_to

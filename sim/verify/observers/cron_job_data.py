@@ -12,8 +12,8 @@ from sim.errors import RigError, SimError
 from sim.history import History, Outcome
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.discovered.usage import Role
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.deployment.placement import named_pvcs
 from sim.verify.events.cron_jobs import ContentsCompared, WritesReadBack

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
-from sim.backends.kubernetes.inspection.pod_status import run_of
-from sim.backends.kubernetes.resources import Object, uid_of
+from sim.cluster.inspection.pod_status import run_of
+from sim.cluster.resources import Object, uid_of
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.discovered.usage_access import Session, Waits
 from sim.verify.events.clients import Absence

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from sim.backends.kubernetes.cluster import CLUSTER_DOMAIN
-from sim.backends.kubernetes.probing.prober import PodProber, full_name
-from sim.backends.kubernetes.resources import PODS, SERVICES, Object
-from sim.backends.probing.model import Answer, Edge, Reach
+from sim.cluster.cluster import CLUSTER_DOMAIN
+from sim.cluster.probing.prober import PodProber, full_name
+from sim.cluster.resources import PODS, SERVICES, Object
 from sim.manifests.discover.model import HostReference
 from sim.manifests.pods import Pods
-from sim.topology.policy.objects import Protocol
+from sim.policies.objects import Protocol
+from sim.stacks.probing.model import Answer, Edge, Reach
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.deployment.operators.absent import is_operators_host

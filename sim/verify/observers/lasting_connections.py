@@ -9,12 +9,12 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import cached_property
 
-from sim.backends.kubernetes.resources import SERVICES, Object, name_of, uid_of
+from sim.cluster.resources import SERVICES, Object, name_of, uid_of
 from sim.errors import RigError
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.observers.clients import needs_of
 from sim.verify.observers.sockets import address_and_port, addresses_of

@@ -6,10 +6,10 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from sim.backends.kubernetes.resources import NODES, Object, uid_of
+from sim.cluster.resources import NODES, Object, uid_of
 from sim.errors import SimError
 from sim.servers.exposition import samples
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 
 _COUNTER = "prober_probe_total"

@@ -8,9 +8,9 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import TypedDict
 
-from sim.backends.kubernetes.inspection.pod_status import container_statuses, is_ending
-from sim.backends.kubernetes.inspection.readiness import has_condition
-from sim.backends.kubernetes.resources import Object, name_of, namespace_of, uid_of
+from sim.cluster.inspection.pod_status import container_statuses, is_ending
+from sim.cluster.inspection.readiness import has_condition
+from sim.cluster.resources import Object, name_of, namespace_of, uid_of
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.deployed import Deployed

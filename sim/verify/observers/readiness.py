@@ -9,9 +9,9 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from http import HTTPStatus
 
-from sim.backends.kubernetes.inspection.pod_status import container_statuses, is_ending
-from sim.backends.kubernetes.probing.http_clients import HttpAnswer
-from sim.backends.kubernetes.resources import Object, uid_of
+from sim.cluster.inspection.pod_status import container_statuses, is_ending
+from sim.cluster.probing.http_clients import HttpAnswer
+from sim.cluster.resources import Object, uid_of
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import ServicePort, Workload

@@ -6,14 +6,14 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
-from sim.backends.kubernetes.inspection.pod_status import is_ready, is_running, run_of
-from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
+from sim.cluster.inspection.pod_status import is_ready, is_running, run_of
+from sim.cluster.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.probes import tolerated_s
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.cluster.shared_nodes import NodeUse

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from http import HTTPStatus
 
-from sim.backends.kubernetes.probing.http_clients import HttpAnswer
+from sim.cluster.probing.http_clients import HttpAnswer
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import likely_dependencies

@@ -10,12 +10,12 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
 
-from sim.backends.kubernetes.resources import name_of
+from sim.cluster.resources import name_of
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.discovered.usage_access import LogLine, Rejection, Rejections
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.checks.doubts.on_own_cluster import doubt_about_login
 from sim.verify.checks.subjects import Subjects
 from sim.verify.cluster.deployed import Deployed

@@ -8,7 +8,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from typing import TypeVar
 
-from sim.backends.kubernetes.shared.consent import LABEL, NEVER, label_of
+from sim.cluster.shared.consent import LABEL, NEVER, label_of
 from sim.errors import RigError
 from sim.history import History, Outcome
 from sim.manifests.discover.model import Workload

@@ -11,13 +11,13 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import TypeVar
 
-from sim.backends.kubernetes.inspection.pod_status import has_ended, is_ending
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.inspection.pod_status import has_ended, is_ending
+from sim.cluster.resources import Object
 from sim.errors import SimError
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.discovered.persistence import expecting_known_answers
 from sim.servers.discovered.usage_access import PodAccess, Session
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events import operations as ops
 from sim.verify.events.servers import LedgerOpened

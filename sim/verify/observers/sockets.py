@@ -6,12 +6,12 @@ from collections.abc import Collection, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
-from sim.backends.kubernetes.inspection.pod_status import has_ended
-from sim.backends.kubernetes.resources import Object, name_of
+from sim.cluster.inspection.pod_status import has_ended
+from sim.cluster.resources import Object, name_of
 from sim.errors import RigError
 from sim.manifests.discover.model import Workload
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 
 _LIST = ("ss", "--no-header", "--tcp", "--numeric", "state", "connected")

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops

@@ -9,13 +9,13 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.inspection.pod_status import is_ending, is_running, run_of
-from sim.backends.kubernetes.resources import Object, uid_of
+from sim.cluster.inspection.pod_status import is_ending, is_running, run_of
+from sim.cluster.resources import Object, uid_of
 from sim.history import Outcome
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.discovered.usage_access import Waits
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.connections import Reconnected

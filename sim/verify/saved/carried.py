@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 
 from sim.result import Place, Result, Step, StepRun
 from sim.servers.discovered.container import FieldPath
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verdict import Status
 from sim.verify.checks.coverage import Covered
 from sim.verify.checks.isolated import connections

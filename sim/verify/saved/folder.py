@@ -18,10 +18,10 @@ from sim.errors import BadInput
 from sim.history import read_history
 from sim.manifests.units.guesses import Guessed, without_guessed_errors
 from sim.nesting import parse_stored_json
-from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.result import Result, StepRun, unfinished
 from sim.support.gated_output import write_gated
 from sim.support.redaction import GATE
+from sim.support.stored_files import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.topology.load import parse_topology
 from sim.verdict import Entry, Status
 from sim.verify.checks.acceptance import with_acceptances

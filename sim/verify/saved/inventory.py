@@ -19,8 +19,8 @@ from sim.manifests.read.values import entries
 from sim.result import NOWHERE, Place
 from sim.servers.discovered.container import Container, FieldPath
 from sim.servers.discovered.login import Credentials
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 from sim.verify.checks.isolated.host_names import similar_service
 
 _OF_OBJECTS = (("spec", "target", "name"), ("spec", "secretName"))

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.history import Observation
-from sim.report.stored_files import TOPOLOGY_FILE, read_text
 from sim.result import Origin, Result, Step, StepRun, unfinished
+from sim.support.stored_files import TOPOLOGY_FILE, read_text
 from sim.support.wording import listed, some
 from sim.verdict import Status
 from sim.verify.checks.judge import LIVE_STEPS, Evidence

@@ -166,10 +166,10 @@ def _ask(context: Verification, answers: dict[str, ServerAnswers], *, on_cluster
     A dry run creates namespaces, so only the unit that is deployed later is tried on that cluster. The others get an
     API server alone.
     """
-    from sim.backends.containers.engine import connect  # noqa: PLC0415 - the engine's libraries are slow to load
-    from sim.backends.kubernetes.control_plane.prerequisites import WITHOUT_METRICS, has_images  # noqa: PLC0415
-    from sim.backends.kubernetes.dry_run.objects import dry_run  # noqa: PLC0415
-    from sim.backends.kubernetes.dry_run.server import bare_api_server  # noqa: PLC0415
+    from sim.cluster.control_plane.prerequisites import WITHOUT_METRICS, has_images  # noqa: PLC0415
+    from sim.cluster.dry_run.objects import dry_run  # noqa: PLC0415
+    from sim.cluster.dry_run.server import bare_api_server  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415 - the engine's libraries are slow to load
     from sim.verify.deployment.cluster_source import drilled_cluster, installed_operators  # noqa: PLC0415
     from sim.verify.deployment.operators.preparation import operators_under_way  # noqa: PLC0415
 

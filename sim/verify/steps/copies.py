@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from typing import cast
 
-from sim.backends.kubernetes.own_cluster import OwnCluster
+from sim.cluster.own_cluster import OwnCluster
 from sim.errors import RigError, SimError
 from sim.result import Result, Step
 from sim.support.wording import listed

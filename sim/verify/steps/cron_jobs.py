@@ -7,17 +7,17 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 
-from sim.backends.kubernetes.drilled import STAND_IN
-from sim.backends.kubernetes.inspection.pod_status import has_ended
-from sim.backends.kubernetes.resources import JOBS, PODS, Object, name_of
+from sim.cluster.drilled import STAND_IN
+from sim.cluster.inspection.pod_status import has_ended
+from sim.cluster.resources import JOBS, PODS, Object, name_of
 from sim.errors import Refused, SimError
 from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import likely_dependencies, names_outside_host, reachable
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.result import Result
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.checks.subjects import FOR_A_STAND_IN
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import BY_HAND

@@ -7,14 +7,14 @@ from collections.abc import Iterator
 
 from sim.errors import RigError
 from sim.manifests.discover.inventory import discover
+from sim.manifests.policies.kinds import POLICY, POLICY_GROUPS
+from sim.manifests.policies.manifests import read_policy
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.units.finding import Unit
 from sim.manifests.units.results import across
+from sim.policies.objects import NetworkPolicy
 from sim.result import Result
 from sim.topology.model import Topology
-from sim.topology.policy.kinds import POLICY, POLICY_GROUPS
-from sim.topology.policy.manifests import read_policy
-from sim.topology.policy.objects import NetworkPolicy
 from sim.verdict import Status
 from sim.verify.checks.documented.differences import differences
 from sim.verify.checks.documented.rules import MISSING, Sides

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from sim.backends.kubernetes.shared.consent import Consent
+from sim.cluster.shared.consent import Consent
 from sim.history import Outcome, only
 from sim.manifests.discover.model import Workload
 from sim.result import Step

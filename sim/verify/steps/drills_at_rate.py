@@ -11,9 +11,9 @@ from sim.manifests.discover.model import Workload
 from sim.not_checked import NotChecked
 from sim.result import Step
 from sim.support.contention import MOST_ATTEMPTS
+from sim.support.object_id import ObjectId
 from sim.support.settings.objectives import Objective
 from sim.support.wording import listed
-from sim.topology.object_id import ObjectId
 from sim.verdict import Status
 from sim.verify.checks.load.bottleneck import Limit, bottleneck_of
 from sim.verify.checks.load.drills_at_rate import is_missed, shortage_behind_miss

@@ -10,14 +10,14 @@ from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 
-from sim.actions.load.direct import DirectLoad
-from sim.actions.load.writing import Entries, writing
-from sim.backends.containers.tunnel.sharing import CROSSED, is_tunnelled
-from sim.backends.kubernetes.drilled import Activity
 from sim.checks import operations as ledger_ops
 from sim.checks.statistics.histogram import Latencies
+from sim.cluster.drilled import Activity
+from sim.engine.tunnel.sharing import CROSSED, is_tunnelled
 from sim.errors import Refused, SimError
 from sim.history import History, Outcome
+from sim.load.direct import DirectLoad
+from sim.load.writing import Entries, writing
 from sim.manifests.discover.clusters import asked_by_clients
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload

@@ -8,7 +8,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from typing import cast
 
-from sim.backends.kubernetes.own_cluster import OwnCluster
+from sim.cluster.own_cluster import OwnCluster
 from sim.errors import SimError
 from sim.result import Result, Step
 from sim.verify.context import Hooks, Verification

@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from sim.backends.effects import Effect
-from sim.backends.kubernetes.drilled import Activity
-from sim.backends.kubernetes.inspection.pod_status import has_ended, is_ending, is_ready
-from sim.backends.kubernetes.policies import namespace_from, pod_of, policy_of
-from sim.backends.kubernetes.probing.own_pods import is_own
-from sim.backends.kubernetes.probing.prober import PodProber, full_name, probing_from
-from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, Object, namespace_of
-from sim.backends.probing.model import Answer, Edge, Question, Reach
+from sim.cluster.drilled import Activity
+from sim.cluster.inspection.pod_status import has_ended, is_ending, is_ready
+from sim.cluster.policies import namespace_from, pod_of, policy_of
+from sim.cluster.probing.own_pods import is_own
+from sim.cluster.probing.prober import PodProber, full_name, probing_from
+from sim.cluster.resources import NAMESPACES, NETWORK_POLICIES, Object, namespace_of
 from sim.history import Outcome
 from sim.manifests.discover.inventory import discover
 from sim.manifests.discover.model import Service, Workload
-from sim.topology.policy.objects import Cluster, Protocol
-from sim.topology.policy.verdict import Oracle, oracle_of
+from sim.policies.objects import Cluster, Protocol
+from sim.policies.verdict import Oracle, oracle_of
+from sim.stacks.effects import Effect
+from sim.stacks.probing.model import Answer, Edge, Question, Reach
 from sim.verify.checks.documented.pairs import pair_workloads
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.mesh import accepts_everything, mesh_of

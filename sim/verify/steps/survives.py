@@ -6,13 +6,13 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
 
-from sim.backends.kubernetes.drilled import Activity, Work
+from sim.cluster.drilled import Activity, Work
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.volumes import node_bound_volume
 from sim.result import Step
+from sim.support.object_id import ObjectId
 from sim.support.wording import listed
-from sim.topology.object_id import ObjectId
 from sim.verify.checks.repeats import shortest_name
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import outcome_of

@@ -31,7 +31,7 @@ def target_results(context: Verification, target: Target) -> Iterator[Result]:
         for rule in ASKED_OF_A_SERVER:
             yield not_checked(rule, NotChecked.LEFT_OUT, "no API server was asked (--no-server)")
         return
-    from sim.backends.kubernetes.placement.questions import place  # noqa: PLC0415 - the engine's libraries are slow
+    from sim.cluster.placement.questions import place  # noqa: PLC0415 - the engine's libraries are slow
 
     try:
         placement = place(target, applied.objects, context.say)

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import PurePosixPath
 
-from sim.backends.kubernetes.operators.external_secrets import target_secret
+from sim.cluster.operators.external_secrets import target_secret
 from sim.errors import BadInput
 from sim.manifests.audit.absent import Absent
 from sim.manifests.audit.audited import members
@@ -20,8 +20,8 @@ from sim.manifests.read.encrypted import generated_password
 from sim.manifests.read.objects import GENERATED, Objects, generated_keys
 from sim.manifests.read.values import mapping
 from sim.servers.discovered.container import Container, Value, text_of
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 from sim.verify.supplied.given import Given
 from sim.verify.supplied.made_up import made_up_value
 

@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from functools import reduce
 from typing import Any
 
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.resources import Object
 from sim.manifests.read.objects import Objects
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 
 @dataclass(slots=True)

@@ -12,8 +12,8 @@ from dotenv import dotenv_values
 
 from sim.errors import BadInput
 from sim.support.decoding import UndecodableError, decode_text
+from sim.support.object_id import ObjectId
 from sim.support.settings.supply_settings import SupplySettings
-from sim.topology.object_id import ObjectId
 
 _MAX_ENV_FILE_BYTES = 2**19
 _MAX_DUMP_BYTES = 2**28

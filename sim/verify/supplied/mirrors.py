@@ -10,7 +10,7 @@ from sim.manifests.discover.mirrored import mirror_sources
 from sim.manifests.read.manifest_set import in_cluster
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import mapping
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 
 def mirrors_in(inventory: Inventory) -> tuple[Objects, list[Absent]]:

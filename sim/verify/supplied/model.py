@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from sim.manifests.discover.inventory import Inventory
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.events.start import Guess
 from sim.verify.report.supplied import SuppliedRow
 

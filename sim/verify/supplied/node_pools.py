@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries, mapping, texts
-from sim.topology.marked_yaml import Plain
-from sim.topology.policy.workloads import WORKLOADS
+from sim.manifests.workloads import WORKLOADS
+from sim.support.marked_yaml import Plain
 from sim.verify.supplied.editing import Edits
 
 _REQUIRED = ("affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution")

@@ -9,7 +9,7 @@ from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.operated import operator_of
 from sim.manifests.read.encrypted import generated_password
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.supplied.drafts import Drafts
 
 

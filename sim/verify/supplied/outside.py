@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import count
 
-from sim.backends.kubernetes.cluster import SERVICE_SUBNET
+from sim.cluster.cluster import SERVICE_SUBNET
 from sim.errors import BadInput
 from sim.manifests.discover.connections.hosts import by_name, host_aliases, is_in_cluster, namespaces_of, resolve
 from sim.manifests.discover.connections.spelling import misspelling_of

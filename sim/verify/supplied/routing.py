@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from sim.backends.kubernetes.probing import own_pods
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.probing import own_pods
+from sim.cluster.resources import Object
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.supplied import SUPPLIED_NAMESPACE
 from sim.manifests.read.values import entries, texts
-from sim.topology.policy.workloads import WORKLOADS
+from sim.manifests.workloads import WORKLOADS
 from sim.verify.supplied.editing import Edits
 from sim.verify.supplied.outside import is_address
 from sim.verify.supplied.server_objects import SuppliedServer

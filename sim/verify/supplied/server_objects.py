@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
 
-from sim.backends.kubernetes.cluster import SERVICE_SUBNET
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.cluster import SERVICE_SUBNET
+from sim.cluster.resources import Object
 from sim.errors import BadInput
 from sim.manifests.discover.supplied import OUTSIDE_NAMES, SUPPLIED_NAMESPACE
 from sim.manifests.read.encrypted import generated_password
@@ -23,7 +23,7 @@ from sim.servers.discovered.managed import (
     Order,
     Setup,
 )
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.supplied.authority import authority_certificate, issue
 from sim.verify.supplied.connections import Connection
 from sim.verify.supplied.given import read_dump

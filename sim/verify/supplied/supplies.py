@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.resources import Object
 from sim.manifests.audit.absent import Absent, absent_objects
 from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.pod_references import required_by
@@ -17,11 +17,11 @@ from sim.manifests.discover.supplied import SUPPLIED_NAMESPACE
 from sim.manifests.read.values import entries
 from sim.manifests.units.finding import Unit
 from sim.servers.stores import SUPPLIED_KINDS
+from sim.support.object_id import ObjectId
 from sim.support.redaction import GATE
 from sim.support.settings.journeys import texts_in
 from sim.support.settings.supply_settings import SupplySettings
 from sim.support.wording import counted, listed
-from sim.topology.object_id import ObjectId
 from sim.verify.events.start import Guess
 from sim.verify.report.supplied import NODE_POOL, SERVER, SuppliedRow
 from sim.verify.supplied.addressing import Addressing

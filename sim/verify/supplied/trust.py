@@ -6,14 +6,14 @@ import re
 from collections.abc import Iterator, Sequence
 from pathlib import PurePosixPath
 
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.resources import Object
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import entries
+from sim.manifests.workloads import WORKLOADS
 from sim.servers.discovered.container import Container, text_of
 from sim.servers.discovered.managed import CLIENTS_AUTHORITY_FILE
-from sim.topology.policy.workloads import WORKLOADS
 from sim.verify.supplied.authority import authority_certificate, java_trust_store
 from sim.verify.supplied.editing import Edits
 from sim.verify.supplied.guessing import MANAGED

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.model import Workload
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.recorder import outcome_of
 from sim.verify.events.upgrade import ServiceGap
 from sim.verify.observers.clients import needs_of

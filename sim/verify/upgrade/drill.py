@@ -7,17 +7,17 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 
-from sim.actions.load.writing import Entries, writing
-from sim.backends.kubernetes.inspection.health import holds_updates_back
-from sim.backends.kubernetes.resources import Object
 from sim.checks import operations as ledger_ops
+from sim.cluster.inspection.health import holds_updates_back
+from sim.cluster.resources import Object
 from sim.history import Outcome, only
+from sim.load.writing import Entries, writing
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.successors import Succession
 from sim.result import Step
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.cluster.recorder import outcome_of

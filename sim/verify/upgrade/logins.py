@@ -11,8 +11,8 @@ from sim.history import Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.servers.discovered.login import Credentials
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.checks.accepted.accounts import client_accounts
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder

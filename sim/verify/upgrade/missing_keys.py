@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.resources import CONFIG_MAPS, SECRETS, Object
+from sim.cluster.api import KubernetesApi
+from sim.cluster.resources import CONFIG_MAPS, SECRETS, Object
 from sim.manifests.audit.pod_references import required_by
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory

@@ -5,14 +5,14 @@ from __future__ import annotations
 import copy
 from collections.abc import Iterator, Mapping
 
-from sim.backends.kubernetes.drilled import Provided
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.drilled import Provided
+from sim.cluster.resources import Object
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.objects import Objects
 from sim.manifests.read.values import mapping
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verdict import Fidelity
 
 _HELM_HOOK = "helm.sh/hook"

@@ -12,7 +12,7 @@ from sim.history import History, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.manifests.discover.successors import Succession, successions
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.checks.predicted.upgrade import data_move
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder

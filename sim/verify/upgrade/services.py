@@ -8,13 +8,13 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from http import HTTPStatus
 
-from sim.backends.kubernetes.resources import name_of
 from sim.clock import Clock
+from sim.cluster.resources import name_of
 from sim.history import History
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.context import Verification

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from sim.manifests.discover.model import Workload
 from sim.servers.discovered.container import text_of
-from sim.topology.plain import at, entries
+from sim.support.plain import at, entries
 from sim.verify.events.upgrade import StartChange
 
 _DELETES = re.compile(

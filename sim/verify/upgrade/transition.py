@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 
-from sim.backends.kubernetes.resources import uid_of
+from sim.cluster.resources import uid_of
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.existing_workloads import secrets_of

@@ -7,18 +7,18 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from functools import partial
 
-from sim.backends.kubernetes.api import NOT_FOUND
-from sim.backends.kubernetes.applying import Applier, in_order
-from sim.backends.kubernetes.inspection.pod_status import is_ending
-from sim.backends.kubernetes.probing import own_pods
-from sim.backends.kubernetes.resources import NETWORK_POLICIES, Object, Resource, name_of, uid_of
+from sim.cluster.api import NOT_FOUND
+from sim.cluster.applying import Applier, in_order
+from sim.cluster.inspection.pod_status import is_ending
+from sim.cluster.probing import own_pods
+from sim.cluster.resources import NETWORK_POLICIES, Object, Resource, name_of, uid_of
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.updates import HOLD_DATA, hooks_of, immutable_changes, is_made_anew, merge_patch
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll, wait_until
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.rollout import is_rolled_out

@@ -12,7 +12,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from sim.backends.images.recipe import large_temporary_folder
+from sim.engine.images.recipe import large_temporary_folder
 from tests.bench import release
 from tests.bench.measuring import Figure, keep, machine_cpu_s
 from tests.docker.hosts.throwaway_engine import throwaway_engine

@@ -13,8 +13,8 @@ from pathlib import Path
 import yaml
 from docker import DockerClient
 
-from sim.backends.containers.saved import cluster_state, state
 from sim.history import only, read_history
+from sim.stacks.saved import cluster_state, state
 from sim.verify.events import operations as ops
 from tests.bench.measuring import Figure, keep
 from tests.docker.programs.client_manifests import (

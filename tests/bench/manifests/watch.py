@@ -20,9 +20,9 @@ import psutil
 import requests
 import yaml
 
-from sim.backends.images.building import Builder
-from sim.backends.images.own_build import DEBIAN_ARGUMENT, _debian
 from sim.clock import SystemClock
+from sim.engine.images.building import Builder
+from sim.engine.images.own_build import DEBIAN_ARGUMENT, _debian
 from sim.support import conda_forge
 from sim.support.waiting import wait_until
 from tests.bench import release

@@ -16,7 +16,7 @@ from typing import Any
 import docker
 import yaml
 
-from sim.backends.images.own_build import build_image
+from sim.engine.images.own_build import build_image
 from sim.support.programs import program_path
 from sim.support.settings.image_build import Build
 from tests.docker.applications import FOLDER, journey_of, write_build_context

@@ -15,9 +15,9 @@ from subprocess import CompletedProcess
 
 import docker
 
-from sim.backends.kubernetes.lifecycle import ClusterSpec, start_cluster
-from sim.backends.kubernetes.nodes.images import prepare_for_nodes
-from sim.backends.kubernetes.running import RunningCluster
+from sim.cluster.lifecycle import ClusterSpec, start_cluster
+from sim.cluster.nodes.images import prepare_for_nodes
+from sim.cluster.running import RunningCluster
 from sim.errors import RigError
 from sim.topology.load import read_topology_file
 from tests.bench.mistakes import browser

@@ -13,8 +13,8 @@ from contextlib import contextmanager
 from itertools import chain
 from pathlib import Path
 
-from sim.backends.containers.engine import connect
-from sim.backends.images import offline
+from sim.engine.connection import connect
+from sim.engine.images import offline
 from sim.errors import EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, BadInput, RigError, SimError
 from sim.verdict import Status
 from tests.bench.mistakes.applications import APPLICATIONS, ROOT, digest_of, ensure_image

@@ -14,7 +14,7 @@ import pika
 import pika.adapters.asyncio_connection
 import uvloop
 
-from sim.servers.rabbitmq.client import RabbitCluster
+from sim.documented.servers.rabbitmq.client import RabbitCluster
 
 QUEUE = "bench.echo"
 EXCHANGE = "ecommerce.direct"

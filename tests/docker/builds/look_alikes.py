@@ -28,15 +28,15 @@ from urllib.parse import urlsplit
 import docker
 from docker.errors import NotFound
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.candidate import base_name, candidates
-from sim.backends.images.ensure import ensure_ways
-from sim.backends.images.leftovers import task_labels
-from sim.backends.images.lock import Lock, load_lock
-from sim.backends.images.official import like_official
-from sim.backends.images.processor import machine
-from sim.backends.images.recipe import large_temporary_folder
-from sim.backends.images.reference import registry_of, repository_of, tag_of
+from sim.engine.connection import connect
+from sim.engine.images.candidate import base_name, candidates
+from sim.engine.images.ensure import ensure_ways
+from sim.engine.images.leftovers import task_labels
+from sim.engine.images.lock import Lock, load_lock
+from sim.engine.images.official import like_official
+from sim.engine.images.processor import machine
+from sim.engine.images.recipe import large_temporary_folder
+from sim.engine.images.reference import registry_of, repository_of, tag_of
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.hosts.throwaway_engine import MIRROR_PORT, ThrowawayEngine, throwaway_engine
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from sim.backends.images.candidate import Candidate, candidates
-from sim.backends.images.lock import Lock
+from sim.engine.images.candidate import Candidate, candidates
+from sim.engine.images.lock import Lock
 
 
 def distinct_builds(lock: Lock) -> dict[str, Candidate]:

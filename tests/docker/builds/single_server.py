@@ -8,10 +8,10 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.leftovers import task_labels
-from sim.backends.kubernetes.documented_images import resolve_documented
 from sim.clock import SystemClock
+from sim.cluster.documented_images import resolve_documented
+from sim.engine.connection import connect
+from sim.engine.images.leftovers import task_labels
 from sim.support.waiting import poll
 from sim.topology.load import load_topology
 from tests.docker.deadlines import DEADLINE_S

@@ -6,11 +6,11 @@ import secrets
 
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.ensure import ensure_images
-from sim.backends.images.leftovers import task_labels
-from sim.backends.images.own_build import build_image
-from sim.backends.images.resolution import ImageUnavailableError
+from sim.engine.connection import connect
+from sim.engine.images.ensure import ensure_images
+from sim.engine.images.leftovers import task_labels
+from sim.engine.images.own_build import build_image
+from sim.engine.images.resolution import ImageUnavailableError
 from sim.support.settings.image_build import Build
 
 _DOCKERFILE = """# syntax=example.invalid/frontend:1

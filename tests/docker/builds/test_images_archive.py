@@ -11,12 +11,12 @@ from pathlib import Path
 import docker
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.archive import ArchivedImage, export_images, exportable_images, import_images
-from sim.backends.images.ensure import ensure_images
-from sim.backends.images.lock import load_lock
-from sim.backends.images.recipe import context_tar
-from sim.backends.images.store import local_images
+from sim.engine.connection import connect
+from sim.engine.images.archive import ArchivedImage, export_images, exportable_images, import_images
+from sim.engine.images.ensure import ensure_images
+from sim.engine.images.lock import load_lock
+from sim.engine.images.recipe import context_tar
+from sim.engine.images.store import local_images
 from sim.errors import BadInput, RigError
 from sim.topology.resolved_image import ResolvedImage
 

@@ -9,11 +9,11 @@ import docker
 import pytest
 import requests
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.ensure import ensure_images
-from sim.backends.images.leftovers import task_labels
-from sim.backends.images.lock import load_lock
 from sim.clock import SystemClock
+from sim.engine.connection import connect
+from sim.engine.images.ensure import ensure_images
+from sim.engine.images.leftovers import task_labels
+from sim.engine.images.lock import load_lock
 from sim.support.waiting import poll
 from sim.topology.resolved_image import ResolvedImage
 from tests.docker.deadlines import DEADLINE_S

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 import docker
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.custom import resolve_custom
-from sim.backends.images.ensure import ensure_images
-from sim.backends.images.leftovers import task_labels
-from sim.backends.images.recipe import context_tar
+from sim.engine.connection import connect
+from sim.engine.images.custom import resolve_custom
+from sim.engine.images.ensure import ensure_images
+from sim.engine.images.leftovers import task_labels
+from sim.engine.images.recipe import context_tar
 from sim.errors import RigError
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity

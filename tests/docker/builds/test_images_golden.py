@@ -14,11 +14,11 @@ import pymysql
 import pytest
 from docker.models.containers import Container
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.ensure import ensure_images
-from sim.backends.images.golden import golden_mysql
-from sim.backends.images.leftovers import task_labels
-from sim.backends.images.recipe import context_tar
+from sim.engine.connection import connect
+from sim.engine.images.ensure import ensure_images
+from sim.engine.images.golden import golden_mysql
+from sim.engine.images.leftovers import task_labels
+from sim.engine.images.recipe import context_tar
 from sim.errors import RigError
 from sim.topology.resolved_image import ResolvedImage
 from tests.docker.deadlines import DEADLINE_S

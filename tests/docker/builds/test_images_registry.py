@@ -17,15 +17,15 @@ import requests
 from click.testing import CliRunner
 from docker.errors import ImageNotFound
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.building import Builder
-from sim.backends.images.custom import resolve_custom
-from sim.backends.images.ensure import ensure_images, resolve_present
-from sim.backends.images.leftovers import task_labels
-from sim.backends.images.lock import LOCK_FILE, Lock, load_lock, parse_lock
-from sim.backends.images.recipe import context_tar
-from sim.backends.images.registry import ASK_TIMEOUT_S, Registries
 from sim.cli.images import images
+from sim.engine.connection import connect
+from sim.engine.images.building import Builder
+from sim.engine.images.custom import resolve_custom
+from sim.engine.images.ensure import ensure_images, resolve_present
+from sim.engine.images.leftovers import task_labels
+from sim.engine.images.lock import LOCK_FILE, Lock, load_lock, parse_lock
+from sim.engine.images.recipe import context_tar
+from sim.engine.images.registry import ASK_TIMEOUT_S, Registries
 from sim.errors import RigError
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
@@ -98,8 +98,8 @@ def registry() -> Iterator[Registry]:
 def _patient(monkeypatch: pytest.MonkeyPatch) -> None:
     """A live registry is waited for, however busy the machine. Those of the base image may be silent: not asked."""
     monkeypatch.delenv("SIM_OFFLINE", raising=False)
-    monkeypatch.setattr("sim.backends.images.registry.ASK_TIMEOUT_S", DEADLINE_S)
-    monkeypatch.setattr("sim.backends.images.ensure.base_pulls", lambda _lock: ())
+    monkeypatch.setattr("sim.engine.images.registry.ASK_TIMEOUT_S", DEADLINE_S)
+    monkeypatch.setattr("sim.engine.images.ensure.base_pulls", lambda _lock: ())
 
 
 def _await_http(url: str, deadline_s: float = DEADLINE_S) -> None:
@@ -206,8 +206,8 @@ def test_rate_limit_leads_to_the_next_mirror_and_is_said(registry: Registry) -> 
 
 def test_silent_registry_is_waited_for_once(registry: Registry, monkeypatch: pytest.MonkeyPatch) -> None:
     """It accepts and never answers: one question serves all components, and the local recipes go on."""
-    monkeypatch.setattr("sim.backends.images.registry.ASK_TIMEOUT_S", ASK_TIMEOUT_S)
-    monkeypatch.setattr("sim.backends.images.registry.PATIENT_TIMEOUT_S", ASK_TIMEOUT_S)
+    monkeypatch.setattr("sim.engine.images.registry.ASK_TIMEOUT_S", ASK_TIMEOUT_S)
+    monkeypatch.setattr("sim.engine.images.registry.PATIENT_TIMEOUT_S", ASK_TIMEOUT_S)
     with _silence() as (silent, connections):
         began_s = time.monotonic()
         registries = Registries(registry.client, lambda _line: None)
@@ -225,7 +225,7 @@ def test_silent_registry_is_waited_for_once(registry: Registry, monkeypatch: pyt
 
 
 def test_slow_answer_does_not_exclude_a_registry(registry: Registry, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("sim.backends.images.registry.ASK_TIMEOUT_S", 0.0001)
+    monkeypatch.setattr("sim.engine.images.registry.ASK_TIMEOUT_S", 0.0001)
     image, said = registry.ensure(registry.lock(f"{registry.repository}:1"))
     assert image.fidelity is Fidelity.DOCUMENTED
     assert any(line.startswith("waiting up to") for line in said)
@@ -241,7 +241,7 @@ def test_local_build_hides_the_documented_image_for_a_week(registry: Registry, m
     assert fidelity() is Fidelity.SAME_SOFTWARE
     assert fidelity(ask_again=True) is Fidelity.DOCUMENTED
     registry.ensure(registry.lock(f"{registry.repository}:absent"))
-    monkeypatch.setattr("sim.backends.images.ensure.ASK_AGAIN_AFTER_S", -1)
+    monkeypatch.setattr("sim.engine.images.ensure.ASK_AGAIN_AFTER_S", -1)
     assert fidelity(offline=True) is Fidelity.SAME_SOFTWARE
     assert fidelity() is Fidelity.DOCUMENTED
 

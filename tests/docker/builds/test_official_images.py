@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.leftovers import task_labels
-from sim.backends.kubernetes.documented_images import resolve_documented
 from sim.clock import SystemClock
+from sim.cluster.documented_images import resolve_documented
+from sim.engine.connection import connect
+from sim.engine.images.leftovers import task_labels
 from sim.support.waiting import poll
 from sim.topology.load import load_topology
 from tests.docker.builds.single_server import exit_and_log, output_of, started, user_of_server

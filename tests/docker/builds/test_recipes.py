@@ -12,14 +12,14 @@ from dataclasses import replace
 
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.base_image import BaseImage
-from sim.backends.images.building import Builder
-from sim.backends.images.candidate import base_name
-from sim.backends.images.ensure import ensure_ways
-from sim.backends.images.lock import load_lock
-from sim.backends.images.official import LAYOUTS, like_official
-from sim.backends.images.registry import Registries
+from sim.engine.connection import connect
+from sim.engine.images.base_image import BaseImage
+from sim.engine.images.building import Builder
+from sim.engine.images.candidate import base_name
+from sim.engine.images.ensure import ensure_ways
+from sim.engine.images.lock import load_lock
+from sim.engine.images.official import LAYOUTS, like_official
+from sim.engine.images.registry import Registries
 from tests.docker.builds.recipes import distinct_builds
 
 _LOCK = load_lock()

@@ -17,10 +17,10 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.images.custom import resolve_custom
-from sim.backends.images.lock import LOCK_FILE
-from sim.backends.images.registry import Registries
-from sim.backends.images.resolution import ImageUnavailableError
+from sim.engine.images.custom import resolve_custom
+from sim.engine.images.lock import LOCK_FILE
+from sim.engine.images.registry import Registries
+from sim.engine.images.resolution import ImageUnavailableError
 from sim.errors import EXIT_UNKNOWN, RigError
 from tests.docker.builds.look_alikes import manifest_of
 from tests.docker.hosts.throwaway_engine import DEBIAN_13, ThrowawayEngine, needs_a_second_engine, throwaway_engine
@@ -188,7 +188,7 @@ def test_a_pull_that_breaks_off_leaves_nothing_and_works_the_next_time(
     registry.fault = fault
     with monkeypatch.context() as patch:
         if fault == "stalled":
-            patch.setattr("sim.backends.images.registry.STALL_TIMEOUT_S", 3.0)
+            patch.setattr("sim.engine.images.registry.STALL_TIMEOUT_S", 3.0)
         error = _refusal(engine, registry)
     assert "the pull was interrupted" in error.what
     assert error.next_step.startswith("check the connection")

@@ -10,10 +10,10 @@ from pathlib import Path
 import docker
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.host_helper import is_helper
-from sim.backends.images.lock import load_lock
 from sim.clock import SystemClock
+from sim.engine.connection import connect
+from sim.engine.host_helper import is_helper
+from sim.engine.images.lock import load_lock
 from sim.support.waiting import poll
 from tests.docker.builds.look_alikes import LOOK_ALIKES, engine_with_look_alikes, hub_name
 from tests.docker.deadlines import DEADLINE_S

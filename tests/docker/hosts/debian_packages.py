@@ -9,8 +9,8 @@ import subprocess
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from sim.backends.images.recipe import short_key
-from sim.backends.images.toolchain.apt import debian_mirror
+from sim.engine.images.recipe import short_key
+from sim.engine.images.toolchain.apt import debian_mirror
 from sim.support.conda_forge import cache_folder
 
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"

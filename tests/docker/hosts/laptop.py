@@ -18,10 +18,10 @@ import psutil
 import pytest
 
 import sim
-from sim.backends.containers import labels
-from sim.backends.containers.engine import find_engine
-from sim.backends.containers.sweeping import sweep_all
-from sim.backends.images.leftovers import LABEL_TASK
+from sim.engine import labels
+from sim.engine.connection import find_engine
+from sim.engine.images.leftovers import LABEL_TASK
+from sim.stacks.sweeping import sweep_all
 from sim.support.programs import program_path
 
 _USER = 65534

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM, kept_stack

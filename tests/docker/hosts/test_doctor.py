@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from sim.backends.containers.diagnosis.doctor import gather
-from sim.backends.containers.engine import connect, find_engine
 from sim.cli.doctor import doctor
+from sim.engine.connection import connect, find_engine
 from sim.errors import RigError
+from sim.stacks.doctor import gather
 
 
 def test_json_is_one_document_with_every_check() -> None:

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.archive import ArchivedImage, export_images, import_images
-from sim.backends.images.building import Builder
-from sim.backends.images.ensure import ensure_images
-from sim.backends.images.recipe import context_tar
-from sim.backends.images.saved import image_as_saved
+from sim.engine.connection import connect
+from sim.engine.images.archive import ArchivedImage, export_images, import_images
+from sim.engine.images.building import Builder
+from sim.engine.images.ensure import ensure_images
+from sim.engine.images.recipe import context_tar
+from sim.engine.images.saved import image_as_saved
 from sim.errors import RigError
 from sim.support.open_files import NODE_OPEN_FILES, OPEN_FILES, own_hard_limit
 from sim.topology.load import load_topology

@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 from docker.errors import DockerException
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.host_helper import host_helper
-from sim.backends.containers.on_host.cgroups import ROOT, parent_folders
-from sim.backends.images.ensure import ensure_images
 from sim.clock import SystemClock
+from sim.engine.connection import connect
+from sim.engine.host_helper import host_helper
+from sim.engine.images.ensure import ensure_images
+from sim.engine.on_host.cgroups import ROOT, parent_folders
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.hosts.throwaway_engine import DEBIAN_13, MIRROR, needs_a_second_engine, throwaway_engine

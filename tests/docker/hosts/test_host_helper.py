@@ -6,13 +6,13 @@ import sys
 
 import pytest
 
-from sim.backends.containers.diagnosis import trial_container
-from sim.backends.containers.engine import connect
-from sim.backends.containers.host_helper import helper_image, host_helper
-from sim.backends.containers.on_host import cgroups, machine
-from sim.backends.containers.on_host.processes import run_in_network
-from sim.backends.images.leftovers import task_labels
 from sim.clock import SystemClock
+from sim.engine.connection import connect
+from sim.engine.doctor import trial_container
+from sim.engine.host_helper import helper_image, host_helper
+from sim.engine.images.leftovers import task_labels
+from sim.engine.on_host import cgroups, machine
+from sim.engine.on_host.processes import run_in_network
 from sim.errors import RigError
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
@@ -31,7 +31,7 @@ for port in 7001, 7002:
     threading.Thread(target=serve, args=[port]).start()
 """
 _WITH_A_HELPER = """
-from sim.backends.containers import engine, host_helper
+from sim.documented.containers import engine, host_helper
 host_helper.host_helper(engine.connect())
 print(flush=True)
 input()
@@ -71,7 +71,7 @@ def test_a_containers_cgroup_is_found_and_another_process_is_never_entered(conta
 
 @pytest.mark.parametrize("way", ["main", "reset_through_owners"])
 def test_only_the_chosen_connection_is_closed_also_without_the_kernels_help(container, way):
-    program = f"from sim.backends.containers.on_host import closing; closing.{way}('sport = :7001')"
+    program = f"from sim.engine.on_host import closing; closing.{way}('sport = :7001')"
     place = container.id, container.attrs["State"]["Pid"]
     assert host_helper(connect()).call(run_in_network, *place, ["python3", "-"], program) == [0, ""]
     assert _soon(lambda: b"ended 7001" in container.logs())

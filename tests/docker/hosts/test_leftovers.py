@@ -6,12 +6,12 @@ import json
 import subprocess
 import sys
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.ensure import ensure_images
-from sim.backends.images.leftovers import remove_finished_tasks, task_labels
-from sim.backends.images.store import LABEL_TASK
+from sim.engine.connection import connect
+from sim.engine.images.ensure import ensure_images
+from sim.engine.images.leftovers import remove_finished_tasks, task_labels
+from sim.engine.images.store import LABEL_TASK
 
-_PRINT_LABELS = "import json, sim.backends.images.leftovers as l; print(json.dumps(l.task_labels('swept')))"
+_PRINT_LABELS = "import json, sim.engine.images.leftovers as l; print(json.dumps(l.task_labels('swept')))"
 
 
 def test_stopped_helpers_are_removed_unless_their_process_lives() -> None:

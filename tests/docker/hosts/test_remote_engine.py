@@ -8,10 +8,10 @@ import textwrap
 import pytest
 import redis
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.sweeping import stacks_present
-from sim.backends.images.ensure import ensure_images
 from sim.clock import SystemClock
+from sim.engine.connection import connect
+from sim.engine.images.ensure import ensure_images
+from sim.stacks.sweeping import stacks_present
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.example_shop import ERRORS, errors_in

@@ -30,9 +30,9 @@ import docker
 import pytest
 from docker.errors import DockerException
 
-from sim.backends.images.events import error_in
-from sim.backends.images.recipe import large_temporary_folder
 from sim.clock import SystemClock
+from sim.engine.images.events import error_in
+from sim.engine.images.recipe import large_temporary_folder
 from sim.support.conda_forge import cache_folder
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S

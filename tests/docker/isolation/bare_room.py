@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.network.pod_network import EnginePodNetwork
-from sim.backends.containers.pod.bare_pods import BarePodBuilder
-from sim.backends.containers.saved import state
-from sim.backends.containers.sweeping import sweep
-from sim.backends.images.ensure import ensure_images
-from sim.topology.policy.objects import Pod
+from sim.documented.containers.pod.bare_pods import BarePodBuilder
+from sim.engine.connection import connect
+from sim.engine.images.ensure import ensure_images
+from sim.policies.objects import Pod
+from sim.stacks.network.pod_network import EnginePodNetwork
+from sim.stacks.saved import state
+from sim.stacks.sweeping import sweep
 
 
 @contextmanager

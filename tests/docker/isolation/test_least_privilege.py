@@ -15,13 +15,13 @@ from minio import Minio
 from minio.error import S3Error
 from pika.adapters.blocking_connection import BlockingChannel
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.lifecycle import start_stack
-from sim.backends.containers.stack import DocumentedStack
-from sim.backends.containers.startup import Phase
-from sim.backends.preparing import StackOptions, prepare
+from sim.documented.backends.preparing import StackOptions, prepare
+from sim.documented.containers.lifecycle import start_stack
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.containers.startup import Phase
+from sim.documented.topology.plan.access import broker_secret
+from sim.engine.connection import connect
 from sim.topology.load import read_topology_file
-from sim.topology.plan.access import broker_secret
 from tests.docker.deadlines import DEADLINE_S
 
 _DEAD_LETTERS = "ecommerce.dead-letter"

@@ -6,13 +6,13 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.lifecycle import start_stack
-from sim.backends.containers.network.network_namespaces import NetworkNamespaces
-from sim.backends.containers.stack import DocumentedStack
-from sim.backends.preparing import StackOptions, prepare
+from sim.documented.backends.preparing import StackOptions, prepare
+from sim.documented.containers.lifecycle import start_stack
+from sim.documented.containers.stack import DocumentedStack
+from sim.engine.connection import connect
 from sim.errors import RigError
 from sim.scenario import Control
+from sim.stacks.network.network_namespaces import NetworkNamespaces
 from sim.topology.load import read_topology_file
 
 _TABLE = "table inet sim_test {\n  chain input { type filter hook input priority 0; }\n}\n"

@@ -12,23 +12,23 @@ from typing import Any
 import pytest
 from sim.scenarios.isolation.edges import SCENARIOS as EDGES
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.lifecycle import start_stack
-from sim.backends.containers.network.pod_network import EnginePodNetwork
-from sim.backends.containers.network.policy_enforcement import MISSING
-from sim.backends.containers.pod.pod_containers import PodContainers
-from sim.backends.containers.pod.pods import PodEngine
-from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import DocumentedStack
-from sim.backends.preparing import StackOptions, prepare
-from sim.backends.probing.model import NODE, Edge, Listener, Question, Reach
+from sim.documented.backends.preparing import StackOptions, prepare
+from sim.documented.containers.lifecycle import start_stack
+from sim.documented.containers.pod.pod_containers import PodContainers
+from sim.documented.containers.pod.pods import PodEngine
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.run.attempts import images_of
+from sim.documented.run.scenario_runner import ScenarioRunner
+from sim.engine.connection import connect
 from sim.history import History
-from sim.run.attempts import images_of
-from sim.run.scenario_runner import ScenarioRunner
+from sim.policies.objects import Direction, NetworkPolicy, Pod, Protocol
 from sim.scenario import Evidence
+from sim.stacks.network.pod_network import EnginePodNetwork
+from sim.stacks.network.policy_enforcement import MISSING
+from sim.stacks.probing.model import NODE, Edge, Listener, Question, Reach
+from sim.stacks.saved import active_faults
 from sim.topology.load import load_topology, read_topology_file
 from sim.topology.plan.model import ServerSpec
-from sim.topology.policy.objects import Direction, NetworkPolicy, Pod, Protocol
 from sim.verdict import Status, Verdict
 from tests.docker.isolation.bare_room import bare_room
 from tests.docker.readiness import is_ready

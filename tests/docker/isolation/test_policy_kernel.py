@@ -20,9 +20,9 @@ from typing import Any
 
 import pytest
 
-from sim.topology.policy.matching import resolve
-from sim.topology.policy.nftables import Established, render_removal, render_ruleset
-from sim.topology.policy.objects import (
+from sim.policies.matching import resolve
+from sim.policies.nftables import Established, render_removal, render_ruleset
+from sim.policies.objects import (
     Cluster,
     Direction,
     IPBlock,
@@ -35,10 +35,10 @@ from sim.topology.policy.objects import (
     Protocol,
     Rule,
 )
-from sim.topology.policy.verdict import oracle_of
+from sim.policies.verdict import oracle_of
 from tests.docker.isolation import policy_kernel_pod
+from tests.unit.manifests.policies.properties_helpers import cluster_of
 from tests.unit.samples.policies.policy_random import NODE, OUTSIDE, random_cluster
-from tests.unit.topology.policy.properties_helpers import cluster_of
 
 _SETS = 120
 _SEED = 20_240

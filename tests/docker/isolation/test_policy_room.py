@@ -10,13 +10,13 @@ from dataclasses import replace
 
 import pytest
 
-from sim.backends.containers.network.pod_network import EnginePodNetwork
-from sim.backends.probing.model import NODE, Answer, Edge, Listener, Question, Reach
-from sim.topology.policy.objects import Cluster, IPBlock, NetworkPolicy, Pod, Protocol, Rule
-from sim.topology.policy.verdict import oracle_of
+from sim.policies.objects import Cluster, IPBlock, NetworkPolicy, Pod, Protocol, Rule
+from sim.policies.verdict import oracle_of
+from sim.stacks.network.pod_network import EnginePodNetwork
+from sim.stacks.probing.model import NODE, Answer, Edge, Listener, Question, Reach
 from tests.docker.isolation.bare_room import bare_room
+from tests.unit.manifests.policies.properties_helpers import cluster_of
 from tests.unit.samples.policies.policy_random import random_cluster
-from tests.unit.topology.policy.properties_helpers import cluster_of
 
 _SETS = 40
 _SEED = 20_240_607

@@ -15,14 +15,14 @@ from sim.scenarios.isolation.checks.mutations import Mutations, by_mutant
 from sim.scenarios.isolation.databases import DATABASES
 from sim.scenarios.isolation.mutant import Mutant, play
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.lifecycle import start_stack
-from sim.backends.containers.stack import DocumentedStack
-from sim.backends.containers.startup import Phase
-from sim.backends.preparing import StackOptions, prepare
-from sim.checks.judging import judge
 from sim.checks.operations import ATTEMPT, MUTANT
 from sim.clock import SystemClock
+from sim.documented.backends.preparing import StackOptions, prepare
+from sim.documented.checks.judging import judge
+from sim.documented.containers.lifecycle import start_stack
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.containers.startup import Phase
+from sim.engine.connection import connect
 from sim.history import History, Observation, Outcome
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns

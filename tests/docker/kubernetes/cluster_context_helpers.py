@@ -14,12 +14,12 @@ from typing import Any
 
 import yaml
 
-from sim.backends.kubernetes.inspection.health import HEALTHY, health_of
-from sim.backends.kubernetes.probing.own_pods import ROLE
-from sim.backends.kubernetes.resources import DEPLOYMENTS, NAMESPACES, NODES, PODS, STATEFUL_SETS, name_of
-from sim.backends.kubernetes.running import RunningCluster
-from sim.backends.kubernetes.shared.consent import LABEL
 from sim.clock import SystemClock
+from sim.cluster.inspection.health import HEALTHY, health_of
+from sim.cluster.probing.own_pods import ROLE
+from sim.cluster.resources import DEPLOYMENTS, NAMESPACES, NODES, PODS, STATEFUL_SETS, name_of
+from sim.cluster.running import RunningCluster
+from sim.cluster.shared.consent import LABEL
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import SIM

@@ -14,14 +14,14 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.saved import cluster_state
-from sim.backends.containers.sweeping import orphans, stacks_present
-from sim.backends.kubernetes import streams
-from sim.backends.kubernetes.resources import NAMESPACES, PODS, Object, Resource
-from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
+from sim.cluster import streams
+from sim.cluster.resources import NAMESPACES, PODS, Object, Resource
+from sim.cluster.running import RunningCluster
+from sim.engine.connection import connect
 from sim.errors import RigError, Unreachable
+from sim.stacks.saved import cluster_state
+from sim.stacks.sweeping import orphans, stacks_present
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import SIM

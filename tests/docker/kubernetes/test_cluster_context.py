@@ -12,13 +12,13 @@ from typing import Any
 
 import pytest
 
-from sim.backends.kubernetes.inspection.health import HEALTHY, health_of
-from sim.backends.kubernetes.lifecycle import open_cluster
-from sim.backends.kubernetes.resources import DEPLOYMENTS, LEASES, PODS, STATEFUL_SETS, name_of
-from sim.backends.kubernetes.running import RunningCluster
-from sim.backends.kubernetes.shared import lease
-from sim.backends.kubernetes.shared.consent import LABEL
 from sim.clock import SystemClock
+from sim.cluster.inspection.health import HEALTHY, health_of
+from sim.cluster.lifecycle import open_cluster
+from sim.cluster.resources import DEPLOYMENTS, LEASES, PODS, STATEFUL_SETS, name_of
+from sim.cluster.running import RunningCluster
+from sim.cluster.shared import lease
+from sim.cluster.shared.consent import LABEL
 from sim.support.waiting import poll
 from sim.verify.drills.faults.rollout import RESTARTED
 from tests.docker.deadlines import DEADLINE_S

@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 import yaml
 
-from sim.backends.kubernetes.resources import PODS, name_of
-from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
+from sim.cluster.resources import PODS, name_of
+from sim.cluster.running import RunningCluster
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.judged_again import assert_judged_alike

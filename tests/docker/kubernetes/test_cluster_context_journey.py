@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from sim.backends.kubernetes.running import RunningCluster
+from sim.cluster.running import RunningCluster
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kubernetes.cluster_context_helpers import Staging, outcomes_in
 from tests.docker.programs.journey_manifests import PASSWORD, journey_in, shop_with_worker

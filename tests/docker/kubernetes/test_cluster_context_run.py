@@ -16,13 +16,13 @@ from typing import Any
 import pytest
 import yaml
 
-from sim.backends.kubernetes.probing.own_pods import ROLE
-from sim.backends.kubernetes.shared import lease
-from sim.backends.kubernetes.shared.consent import LABEL
 from sim.clock import SystemClock
-from sim.record import RECORD_FILE, Record, read_record
-from sim.servers.mysql.plan import EXPORTER_USER
-from sim.servers.rabbitmq.plan import ADMIN_USER
+from sim.cluster.probing.own_pods import ROLE
+from sim.cluster.shared import lease
+from sim.cluster.shared.consent import LABEL
+from sim.documented.record import RECORD_FILE, Record, read_record
+from sim.documented.servers.mysql.plan import EXPORTER_USER
+from sim.documented.servers.rabbitmq.plan import ADMIN_USER
 from sim.services.contract.queues import dead_letter_queue, events_queue
 from sim.support.programs import program_path
 from sim.support.waiting import poll

@@ -9,12 +9,12 @@ from click.testing import CliRunner
 from sim.scenarios.kubernetes.checks import gitops as checks
 from sim.scenarios.kubernetes.gitops_trial import trial
 
-from sim.backends.kubernetes.gitops import asking
-from sim.backends.kubernetes.gitops.application import APPLICATIONS, NAMESPACE
-from sim.backends.kubernetes.running import RunningCluster
-from sim.backends.kubernetes.under_test import BareCluster, ClusterAccess
 from sim.cli.cluster import sync
 from sim.clock import SystemClock
+from sim.cluster.gitops import asking
+from sim.cluster.gitops.application import APPLICATIONS, NAMESPACE
+from sim.cluster.running import RunningCluster
+from sim.documented.kubernetes.under_test import BareCluster, ClusterAccess
 from sim.history import History
 from sim.scenario import ScenarioContext
 from sim.topology.load import read_topology_file

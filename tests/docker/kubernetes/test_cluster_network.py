@@ -5,15 +5,15 @@ from __future__ import annotations
 import pytest
 import requests
 
-from sim.backends.containers.engine import connect
-from sim.backends.kubernetes.nodes.containers import Nodes
-from sim.backends.kubernetes.nodes.pods import NodePods
-from sim.backends.kubernetes.nodes.policies import wait_until_in_force
-from sim.backends.kubernetes.ports.local_ports import local_port
-from sim.backends.kubernetes.resources import NAMESPACES, NETWORK_POLICIES, PODS, SERVICES, Object, Resource
-from sim.backends.kubernetes.running import RunningCluster
-from sim.backends.kubernetes.streams import execute
 from sim.clock import SystemClock
+from sim.cluster.nodes.containers import Nodes
+from sim.cluster.nodes.pods import NodePods
+from sim.cluster.nodes.policies import wait_until_in_force
+from sim.cluster.ports.local_ports import local_port
+from sim.cluster.resources import NAMESPACES, NETWORK_POLICIES, PODS, SERVICES, Object, Resource
+from sim.cluster.running import RunningCluster
+from sim.cluster.streams import execute
+from sim.engine.connection import connect
 from sim.support.waiting import poll
 from sim.topology.plan.model import LOOPBACK
 from tests.docker.deadlines import DEADLINE_S

@@ -9,19 +9,19 @@ from collections.abc import Callable, Iterator
 import pytest
 import requests
 
-from sim.backends.containers.engine import connect
-from sim.backends.kubernetes.drilled import ON_ANY_NODES
-from sim.backends.kubernetes.nodes.configuration import ALL_IMAGES, IMAGES
-from sim.backends.kubernetes.nodes.containers import DISKS, Nodes
-from sim.backends.kubernetes.nodes.pods import NodePods
-from sim.backends.kubernetes.nodes.power import set_power
-from sim.backends.kubernetes.nodes.readiness import cluster_unready
-from sim.backends.kubernetes.probing.killing import kill
-from sim.backends.kubernetes.resources import CLAIMS, EVENTS, NAMESPACES, PODS, SERVICE_ACCOUNTS, Object
-from sim.backends.kubernetes.running import RunningCluster
-from sim.backends.kubernetes.shared.limits import PYTHON_IMAGE
-from sim.backends.kubernetes.streams import execute, stream_command
 from sim.clock import SystemClock
+from sim.cluster.drilled import ON_ANY_NODES
+from sim.cluster.nodes.configuration import ALL_IMAGES, IMAGES
+from sim.cluster.nodes.containers import DISKS, Nodes
+from sim.cluster.nodes.pods import NodePods
+from sim.cluster.nodes.power import set_power
+from sim.cluster.nodes.readiness import cluster_unready
+from sim.cluster.probing.killing import kill
+from sim.cluster.resources import CLAIMS, EVENTS, NAMESPACES, PODS, SERVICE_ACCOUNTS, Object
+from sim.cluster.running import RunningCluster
+from sim.cluster.shared.limits import PYTHON_IMAGE
+from sim.cluster.streams import execute, stream_command
+from sim.engine.connection import connect
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 

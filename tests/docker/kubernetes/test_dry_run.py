@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from sim.backends.containers.engine import connect
-from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.dry_run.objects import dry_run
-from sim.backends.kubernetes.dry_run.server import bare_api_server
 from sim.cli.diff import diff
+from sim.cluster.api import KubernetesApi
+from sim.cluster.dry_run.objects import dry_run
+from sim.cluster.dry_run.server import bare_api_server
+from sim.engine.connection import connect
 from sim.manifests.audit.audit import REFUSED, Audit, audit_set
 from sim.manifests.read.paths import read_paths
 from tests.unit.samples.audit_mistakes import manifest, service, workload

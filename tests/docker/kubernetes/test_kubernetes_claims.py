@@ -6,9 +6,9 @@ import random
 
 from sim.scenarios.kubernetes.table import ON_THE_API_SERVER
 
-from sim.backends.kubernetes.running import RunningCluster
-from sim.backends.kubernetes.under_test import BareCluster, ClusterAccess
 from sim.clock import SystemClock
+from sim.cluster.running import RunningCluster
+from sim.documented.kubernetes.under_test import BareCluster, ClusterAccess
 from sim.history import History
 from sim.scenario import Evidence, ScenarioContext
 from sim.topology.load import read_topology_file

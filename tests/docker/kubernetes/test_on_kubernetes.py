@@ -9,16 +9,16 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.sweeping import stacks_present
-from sim.backends.kubernetes.lifecycle import open_cluster
-from sim.backends.kubernetes.platform.raising import open_platform
-from sim.backends.kubernetes.probing.own_pods import ROLE
-from sim.checks.judging import judge_run
-from sim.record import RECORD_FILE, read_record
-from sim.report.summary import rerun_command
+from sim.cluster.lifecycle import open_cluster
+from sim.cluster.probing.own_pods import ROLE
+from sim.documented.checks.judging import judge_run
+from sim.documented.kubernetes.raising import open_platform
+from sim.documented.record import RECORD_FILE, read_record
+from sim.documented.report.summary import rerun_command
+from sim.engine.connection import connect
 from sim.scenarios import SCENARIOS
 from sim.servers.redis.client import RedisServer
+from sim.stacks.sweeping import stacks_present
 from sim.verdict import Fidelity, Status
 from tests.docker.kept import SIM, removed_afterwards
 from tests.docker.shared_cluster import skip_without_cluster

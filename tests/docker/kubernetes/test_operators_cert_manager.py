@@ -9,18 +9,18 @@ import pytest
 from cryptography import x509
 from sim.scenarios.kubernetes.certificates import SCENARIO
 
-from sim.backends.images.ensure import ensure_images
-from sim.backends.kubernetes.applying import Applier
-from sim.backends.kubernetes.inspection.parts import stand_ins
-from sim.backends.kubernetes.operators.objects import secret_values
-from sim.backends.kubernetes.operators.real.cert_manager import OPERATOR, local_issuer
-from sim.backends.kubernetes.resources import SECRETS, Object, name_of
-from sim.backends.kubernetes.running import RunningCluster
-from sim.backends.kubernetes.under_test import BareCluster, ClusterAccess
 from sim.clock import SystemClock
+from sim.cluster.applying import Applier
+from sim.cluster.inspection.parts import stand_ins
+from sim.cluster.operators.objects import secret_values
+from sim.cluster.operators.real.cert_manager import OPERATOR, local_issuer
+from sim.cluster.resources import SECRETS, Object, name_of
+from sim.cluster.running import RunningCluster
+from sim.documented.kubernetes.under_test import BareCluster, ClusterAccess
+from sim.documented.render.kustomize.entry import SOLVER
+from sim.engine.images.ensure import ensure_images
 from sim.errors import Refused
 from sim.history import History
-from sim.manifests.render.kustomize.entry import SOLVER
 from sim.scenario import Evidence, ScenarioContext
 from sim.support.waiting import poll
 from sim.topology.load import read_topology_file

@@ -11,18 +11,18 @@ from pathlib import Path
 import pytest
 import requests
 
-from sim.backends.containers.engine import connect
-from sim.backends.kubernetes.lifecycle import ClusterSpec, start_cluster
-from sim.backends.kubernetes.operators.kinds import DEFINITIONS, INGRESS_ROUTES
-from sim.backends.kubernetes.operators.real.installing import install, installed_operators
-from sim.backends.kubernetes.operators.real.preparing import prepare
-from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
-from sim.backends.kubernetes.ports.local_ports import local_port
-from sim.backends.kubernetes.protocol import OPERATOR_PARTS
-from sim.backends.kubernetes.resources import DEPLOYMENTS, SECRETS, SERVICES, Object, name_of
-from sim.backends.kubernetes.running import RunningCluster
-from sim.backends.kubernetes.under_test import ClusterAccess
 from sim.clock import SystemClock
+from sim.cluster.lifecycle import ClusterSpec, start_cluster
+from sim.cluster.operators.kinds import DEFINITIONS, INGRESS_ROUTES
+from sim.cluster.operators.real.installing import install, installed_operators
+from sim.cluster.operators.real.preparing import prepare
+from sim.cluster.operators.real.table import REAL_OPERATORS
+from sim.cluster.ports.local_ports import local_port
+from sim.cluster.protocol import OPERATOR_PARTS
+from sim.cluster.resources import DEPLOYMENTS, SECRETS, SERVICES, Object, name_of
+from sim.cluster.running import RunningCluster
+from sim.documented.kubernetes.under_test import ClusterAccess
+from sim.engine.connection import connect
 from sim.errors import NotReady
 from sim.support.waiting import poll
 from sim.topology.load import read_topology_file

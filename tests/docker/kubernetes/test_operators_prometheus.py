@@ -8,11 +8,11 @@ from collections.abc import Iterator
 import pytest
 from sim.scenarios.kubernetes.monitoring import SCENARIOS
 
-from sim.backends.images.ensure import ensure_images
-from sim.backends.kubernetes.operators.real.prometheus_operator import OPERATOR
-from sim.backends.kubernetes.running import RunningCluster
-from sim.backends.kubernetes.under_test import BareCluster, ClusterAccess
 from sim.clock import SystemClock
+from sim.cluster.operators.real.prometheus_operator import OPERATOR
+from sim.cluster.running import RunningCluster
+from sim.documented.kubernetes.under_test import BareCluster, ClusterAccess
+from sim.engine.images.ensure import ensure_images
 from sim.history import History
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.topology.load import read_topology_file

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from tests.docker.kept import kept_stack
 
 

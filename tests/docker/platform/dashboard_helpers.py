@@ -11,7 +11,7 @@ from contextlib import contextmanager
 
 import requests
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from tests.docker.deadlines import DEADLINE_S
 
 

@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from sim.backends.containers.stack import DocumentedStack
-from sim.backends.images.recipe import context_tar
-from sim.checks.judging import judge
 from sim.clock import SystemClock
+from sim.documented.checks.judging import judge
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.record import ScenarioResult
+from sim.documented.run.scenario_runner import ScenarioRunner
+from sim.engine.images.recipe import context_tar
 from sim.history import History
-from sim.record import ScenarioResult
-from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
 from sim.topology.load import parse_topology
 from sim.topology.resolved_image import ResolvedImage
@@ -25,7 +25,7 @@ def started_as(platform: DocumentedStack, server: str, control: str) -> Iterator
     """The server from an image that also has ``control`` in it, until the block is left; then its own again."""
     client, tag = platform.engine.client, f"sim-control/{control.replace('_', '-')}:{platform.id}"
     spec = platform.plan.server(server)
-    recipe = f"FROM {spec.image.reference}\nLABEL sim.backends.control={control}\nCOPY sitecustomize.py /srv/\n"
+    recipe = f"FROM {spec.image.reference}\nLABEL sim.stacks.control={control}\nCOPY sitecustomize.py /srv/\n"
     with context_tar({"sitecustomize.py": _CONTROLS / f"{control}.py"}, {"Dockerfile": recipe}) as context:
         client.images.build(fileobj=context, custom_context=True, tag=tag, rm=True, forcerm=True)
     try:

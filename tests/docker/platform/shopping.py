@@ -18,8 +18,8 @@ import msgspec
 import pika
 import requests
 
-from sim.backends.containers.pod.pod_containers import filled
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.pod.pod_containers import filled
+from sim.documented.containers.stack import DocumentedStack
 from sim.services.contract import message
 from sim.services.contract.route import Route
 from sim.services.framework.service import Event, Transaction

@@ -6,7 +6,7 @@ import json
 import subprocess
 import sys
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 

@@ -6,7 +6,7 @@ import uuid
 
 import pytest
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from sim.services.baskets import event_handlers
 from sim.services.baskets.contents import count_change, lock, put, quantities
 from sim.services.contract.events import OrderPlaced, PostalAddress, PricedLine, ProductChanged

@@ -8,8 +8,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from sim.backends.containers import labels
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
+from sim.engine import labels
 
 _MANUAL = Path(__file__).parents[3] / "docs" / "reference" / "shop.md"
 _TIMEOUT_S = 600

@@ -13,7 +13,7 @@ import pymysql
 import redis
 import requests
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 

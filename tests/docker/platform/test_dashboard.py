@@ -6,7 +6,7 @@ import re
 
 import requests
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.platform.dashboard_helpers import page, until
 

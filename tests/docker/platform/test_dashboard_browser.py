@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from tests.docker.platform.browser import ENTER, ESCAPE, TAB, Browser, headless_chromium
 from tests.docker.platform.dashboard_helpers import page
 

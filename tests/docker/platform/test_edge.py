@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
-from sim.backends.containers.stack import DocumentedStack
 from sim.cli.stack.welcome import welcome
+from sim.documented.containers.stack import DocumentedStack
 from sim.servers.traefik.certificate import authority_of
 from sim.support.waiting import poll
 

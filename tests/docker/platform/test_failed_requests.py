@@ -8,14 +8,14 @@ import sys
 import pytest
 from sim.scenarios.observability import tracing
 
-from sim.actions.failed_requests.evidence import read_failures, read_signals
-from sim.actions.failed_requests.monitoring import record_signals
-from sim.backends.containers.stack import DocumentedStack
-from sim.checks.judging import judge
 from sim.checks.operations import FAILED_REQUESTS
 from sim.clock import SystemClock
+from sim.documented.checks.judging import judge
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.failed_requests.evidence import read_failures, read_signals
+from sim.documented.failed_requests.monitoring import record_signals
+from sim.documented.run.scenario_runner import ScenarioRunner
 from sim.history import History
-from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence
 from sim.scenarios import SCENARIOS
 from sim.topology.load import parse_topology

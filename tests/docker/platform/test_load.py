@@ -10,13 +10,13 @@ import pytest
 from sim.scenarios.limits.table import SCENARIOS as LIMITS
 from sim.scenarios.throughput.knee import Ladder, knee
 
-from sim.backends.containers import labels
-from sim.backends.containers.stack import DocumentedStack
-from sim.checks.judging import judge
 from sim.clock import SystemClock
+from sim.documented.checks.judging import judge
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.record import ScenarioResult
+from sim.documented.run.scenario_runner import ScenarioRunner
+from sim.engine import labels
 from sim.history import History, Observation
-from sim.record import ScenarioResult
-from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
 from sim.topology.load import parse_topology
 from sim.topology.resolved_image import ResolvedImage

@@ -10,7 +10,7 @@ import pytest
 from sim.scenarios.observability.checks import logs as log_checks
 from sim.scenarios.observability.logs import SCENARIOS
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from sim.support.waiting import poll
 from sim.verdict import Status
 from tests.docker.deadlines import DEADLINE_S

@@ -25,7 +25,7 @@ from schemathesis.specs.openapi.checks import (
     status_code_conformance,
 )
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from sim.services.catalogue import SERVICE_MODULES
 from sim.services.gateway.openapi import document
 from sim.services.gateway.published import published_routes

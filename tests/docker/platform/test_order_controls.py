@@ -8,8 +8,8 @@ from __future__ import annotations
 import pytest
 from sim.scenarios.failover import shop_drills
 
-from sim.backends.containers.stack import DocumentedStack
-from sim.checks.blast_radius import BlastLimits
+from sim.documented.checks.blast_radius import BlastLimits
+from sim.documented.containers.stack import DocumentedStack
 from sim.scenario import Scenario
 from sim.verdict import Status
 from tests.docker.platform.order_controls_helpers import played, started_as

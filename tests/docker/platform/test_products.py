@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 import pytest
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from sim.services.contract.events import (
     Line,
     OrderCancelled,

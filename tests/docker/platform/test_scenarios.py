@@ -16,13 +16,13 @@ from sim.scenarios.platform.bad_messages import bad_messages
 from sim.scenarios.platform.commit_kills import orders_killed_at_commit
 from sim.scenarios.secrets import table as secrets
 
-from sim.backends.containers.stack import DocumentedStack
-from sim.checks.judging import judge
 from sim.clock import SystemClock
+from sim.documented.checks.judging import judge
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.record import ScenarioResult
+from sim.documented.run.needed_servers import NeededServers
+from sim.documented.run.scenario_runner import ScenarioRunner
 from sim.history import History
-from sim.record import ScenarioResult
-from sim.run.needed_servers import NeededServers
-from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
 from sim.scenarios import SCENARIOS
 from sim.topology.load import parse_topology

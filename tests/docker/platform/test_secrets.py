@@ -15,15 +15,15 @@ from sim.scenarios.secrets.checks.rotation import ALL_SERVERS
 from sim.scenarios.secrets.credentials import Rotation
 from sim.scenarios.secrets.sessions import as_operator, secret_sync
 
-from sim.backends.containers import labels
-from sim.backends.containers.saved import active_faults, state
-from sim.backends.containers.stack import DocumentedStack
-from sim.backends.undo import ActiveFault
 from sim.clock import SystemClock
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.servers.vault.entries import login_secret
+from sim.engine import labels
 from sim.history import History
 from sim.scenario import ScenarioContext
 from sim.servers.credentials import ACCEPTED
-from sim.servers.vault.entries import login_secret
+from sim.stacks.saved import active_faults, state
+from sim.stacks.undo import ActiveFault
 from sim.support.waiting import poll
 from sim.topology.load import parse_topology
 

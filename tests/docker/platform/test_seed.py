@@ -9,8 +9,8 @@ import sys
 
 import pytest
 
-from sim.actions.seeding.generate import generate
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.seeding.generate import generate
 from tests.docker.platform.shopping import Shop
 
 _TIMEOUT_S = 180

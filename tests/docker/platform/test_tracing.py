@@ -12,7 +12,7 @@ from sim.scenarios.observability import tracing
 from sim.scenarios.observability.checks import tracing as tracing_checks
 from sim.scenarios.observability.table import SCENARIOS
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from sim.support.waiting import poll
 from sim.verdict import Status
 from tests.docker.deadlines import DEADLINE_S

@@ -8,7 +8,7 @@ from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 
-from sim.backends.containers.engine import connect
+from sim.engine.connection import connect
 from tests.docker.programs import source_of
 from tests.docker.programs.client_manifests import READY, Object, _object, _server, web
 from tests.docker.programs.journey_manifests import PASSWORD

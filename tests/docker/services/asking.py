@@ -17,7 +17,7 @@ import pika
 import pymysql
 import requests
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import kept_stack
 

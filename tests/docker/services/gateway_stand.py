@@ -22,7 +22,7 @@ import pika
 import pytest
 import requests
 
-from sim.servers.rabbitmq.documented_policies import broker_policies
+from sim.documented.servers.rabbitmq.documented_policies import broker_policies
 from sim.topology.load import load_topology
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.ports import free_port

@@ -12,9 +12,9 @@ import pytest
 import redis
 import requests
 
+from sim.documented.servers.object_store.setup import set_up_buckets
+from sim.documented.servers.readiness import ready_probe
 from sim.servers.object_store.client import S3Server
-from sim.servers.object_store.setup import set_up_buckets
-from sim.servers.readiness import ready_probe
 from sim.services.contract.problem import Problem
 from sim.services.framework.bucket import S3Bucket
 from sim.services.framework.cache import RedisCache

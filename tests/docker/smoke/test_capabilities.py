@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import requests
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.platform.dashboard_helpers import page, until

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.backends.containers.startup import Phase
+from sim.documented.containers.startup import Phase
 
 
 class Silent:

@@ -5,10 +5,10 @@ from __future__ import annotations
 from pathlib import Path
 
 from sim.clock import SystemClock
+from sim.documented.boards.asking import filled
+from sim.documented.boards.shop import overview, services
 from sim.support.waiting import poll
 from sim.testing.platform import Platform
-from sim.topology.boards.asking import filled
-from sim.topology.boards.shop import overview, services
 from sim.topology.load import load_topology
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import kept_stack

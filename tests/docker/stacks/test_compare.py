@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.stack import DocumentedStack
-from sim.checks.comparison.judgement import FEWEST_REPEATS
-from sim.checks.comparison.model import Call
+from sim.documented.comparison.judgement import FEWEST_REPEATS
+from sim.documented.comparison.model import Call
+from sim.documented.containers.stack import DocumentedStack
 from sim.verdict import Status
 from tests.bench.compare import SERVERS, SERVICE, compared, told
 from tests.docker.kept import kept_stack

@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from sim.backends.containers.engine import connect
-from sim.backends.preparing import StackOptions, images_for, planner
 from sim.cli.runs.run import run
 from sim.clock import SystemClock
-from sim.manifests.render.compose import project_subnet
-from sim.record import read_record
+from sim.documented.backends.preparing import StackOptions, images_for, planner
+from sim.documented.record import read_record
+from sim.documented.render.compose import project_subnet
+from sim.engine.connection import connect
 from sim.support.waiting import poll
 from sim.topology.load import read_topology_file
 from sim.verdict import Status

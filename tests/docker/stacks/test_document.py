@@ -13,15 +13,15 @@ from typing import Any
 import pytest
 from sim.scenarios.as_written import attachments, mysql, redis
 
-from sim.backends.containers.stack import DocumentedStack
-from sim.backends.control import ContainerManifest, StockServer
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.servers.mysql.settings import MySqlSettings
+from sim.documented.servers.rabbitmq.settings import RabbitSettings
+from sim.documented.servers.redis.settings import RedisSettings
 from sim.servers.endpoint import Exec
 from sim.servers.mysql.admin import LocalAdmin
-from sim.servers.mysql.settings import MySqlSettings
 from sim.servers.object_store.policies import grantees
 from sim.servers.rabbitmq.cluster_operator import ABSOLUTE_DISK_LIMIT, TOTAL_MEMORY, node_memory_bytes
-from sim.servers.rabbitmq.settings import RabbitSettings
-from sim.servers.redis.settings import RedisSettings
+from sim.stacks.control import ContainerManifest, StockServer
 from sim.topology.load import load_topology
 from sim.topology.names import cache_of
 from sim.topology.plan.model import FileSpec

@@ -12,15 +12,15 @@ from sim.scenarios.failover.broker import broker_drills
 from sim.scenarios.failover.broker.broker_drills import OUTAGE_S, Drill, broker_drill
 from sim.scenarios.failover.checks.broker_drills import Promise
 
-from sim.actions.faults.kill import Kill
-from sim.actions.load.consuming import ConsumerSpec
-from sim.backends.containers.stack import DocumentedStack
-from sim.checks.judging import judge
 from sim.checks.operations import PUBLISH, WRITE
 from sim.clock import SystemClock
+from sim.documented.checks.judging import judge
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.load.consuming import ConsumerSpec
+from sim.documented.record import ScenarioResult
+from sim.documented.run.scenario_runner import ScenarioRunner
+from sim.faults.kill import Kill
 from sim.history import History, Observation, Outcome, only
-from sim.record import ScenarioResult
-from sim.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
 from sim.scenarios import SCENARIOS
 from sim.support.waiting import poll

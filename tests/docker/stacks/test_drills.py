@@ -11,9 +11,9 @@ from typing import Any
 
 import pytest
 
-from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
 from sim.errors import Unreachable
+from sim.stacks.saved import active_faults
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import kept_stack

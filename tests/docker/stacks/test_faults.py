@@ -10,27 +10,27 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from sim.actions.faults.bandwidth import Bandwidth
-from sim.actions.faults.by_hand import context_on
-from sim.actions.faults.cpu_squeeze import CpuSqueeze
-from sim.actions.faults.crash_loop import CrashLoop
-from sim.actions.faults.disk_full import DiskFull
-from sim.actions.faults.fault import Fault
-from sim.actions.faults.kill import Kill
-from sim.actions.faults.latency import Latency
-from sim.actions.faults.loss import Loss
-from sim.actions.faults.memory_squeeze import MemorySqueeze
-from sim.actions.faults.partition import Partition
-from sim.actions.faults.pause import Pause
-from sim.actions.faults.restart import Restart
-from sim.actions.faults.rolling import Rolling
-from sim.actions.faults.terminate import Terminate
-from sim.actions.faults.zone_loss import ZoneLoss
-from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import DocumentedStack
 from sim.clock import SystemClock
+from sim.documented.containers.stack import DocumentedStack
+from sim.faults.bandwidth import Bandwidth
+from sim.faults.by_hand import context_on
+from sim.faults.cpu_squeeze import CpuSqueeze
+from sim.faults.crash_loop import CrashLoop
+from sim.faults.disk_full import DiskFull
+from sim.faults.fault import Fault
+from sim.faults.kill import Kill
+from sim.faults.latency import Latency
+from sim.faults.loss import Loss
+from sim.faults.memory_squeeze import MemorySqueeze
+from sim.faults.partition import Partition
+from sim.faults.pause import Pause
+from sim.faults.restart import Restart
+from sim.faults.rolling import Rolling
+from sim.faults.terminate import Terminate
+from sim.faults.zone_loss import ZoneLoss
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
+from sim.stacks.saved import active_faults
 from sim.support.waiting import poll
 from sim.topology.load import parse_topology
 from tests.docker.deadlines import DEADLINE_S
@@ -223,11 +223,11 @@ def test_a_rig_killed_in_mid_fault_leaves_nothing_on_a_kept_stack(stack: Documen
     """Its watchdog heals the partition and the pause; the stack stays."""
     script = (
         "import os,signal,sys,random\n"
-        "from sim.backends.containers.engine import connect\nfrom sim.backends.containers.saved import state\n"
-        "from sim.backends.containers.stack import open_stack\n"
-        "from sim.backends.containers.watchdog import start_watchdog\n"
-        "from sim.actions.faults.partition import Partition\nfrom sim.actions.faults.pause import Pause\n"
-        "from sim.actions.faults.by_hand import context_on\nfrom sim.clock import SystemClock\n"
+        "from sim.engine.connection import connect\nfrom sim.stacks.saved import state\n"
+        "from sim.documented.containers.stack import open_stack\n"
+        "from sim.stacks.watchdog import start_watchdog\n"
+        "from sim.faults.partition import Partition\nfrom sim.faults.pause import Pause\n"
+        "from sim.faults.by_hand import context_on\nfrom sim.clock import SystemClock\n"
         "from sim.topology.load import load_topology\n"
         f"with state.ownership('{STACK}'), start_watchdog('{STACK}'):\n"
         f" played=context_on(open_stack(connect(),'{STACK}'),load_topology(),SystemClock())\n"
@@ -249,8 +249,8 @@ def test_the_next_command_heals_what_a_rig_and_its_watchdog_left(stack: Document
     """Both killed: what undoes the fault is on record, and whoever looks at the stack next applies it."""
     script = (
         "import os,signal\n"
-        "from sim.backends.containers.engine import connect\nfrom sim.backends.containers.stack import open_stack\n"
-        "from sim.actions.faults.latency import Latency\nfrom sim.actions.faults.by_hand import context_on\n"
+        "from sim.engine.connection import connect\nfrom sim.documented.containers.stack import open_stack\n"
+        "from sim.faults.latency import Latency\nfrom sim.faults.by_hand import context_on\n"
         "from sim.clock import SystemClock\nfrom sim.topology.load import load_topology\n"
         f"played=context_on(open_stack(connect(),'{STACK}'),load_topology(),SystemClock())\n"
         f"Latency(('{REDIS}',),0.3,peers=('{EXPORTER}',)).inject(played).__enter__()\n"

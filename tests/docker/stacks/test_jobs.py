@@ -16,8 +16,8 @@ from typing import Any
 import docker
 import pytest
 
-from sim.backends.containers import labels
-from sim.backends.containers.engine import connect
+from sim.engine import labels
+from sim.engine.connection import connect
 from sim.history import read_history
 from tests.docker.deadlines import DEADLINE_S
 

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import DocumentedStack
 from sim.clock import SystemClock
+from sim.documented.containers.stack import DocumentedStack
+from sim.stacks.saved import active_faults
 from sim.support.waiting import poll
 from sim.testing.platform import Platform
 from tests.docker.deadlines import DEADLINE_S

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 import pytest
 from sim.scenarios.observability.pod_state import SCENARIOS
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.lifecycle import start_stack
-from sim.backends.containers.stack import DocumentedStack
-from sim.backends.preparing import StackOptions, prepare
+from sim.documented.backends.preparing import StackOptions, prepare
+from sim.documented.containers.lifecycle import start_stack
+from sim.documented.containers.stack import DocumentedStack
+from sim.engine.connection import connect
 from sim.servers.exposition import samples
 from sim.support.waiting import poll
 from sim.topology.load import read_topology_file

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from sim.backends.containers import labels
-from sim.backends.containers.network.policy_enforcement import MISSING
-from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
+from sim.engine import labels
 from sim.errors import Unreachable
+from sim.stacks.network.policy_enforcement import MISSING
+from sim.stacks.saved import active_faults
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import kept_stack
 from tests.docker.readiness import is_ready

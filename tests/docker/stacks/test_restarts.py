@@ -7,10 +7,10 @@ import time
 import pytest
 import requests
 
-from sim.backends.containers import labels
-from sim.backends.containers.engine import connect
-from sim.backends.containers.lifecycle import start_stack
-from sim.backends.preparing import StackOptions, prepare
+from sim.documented.backends.preparing import StackOptions, prepare
+from sim.documented.containers.lifecycle import start_stack
+from sim.engine import labels
+from sim.engine.connection import connect
 from sim.servers.exposition import samples
 from sim.services.alert_sink.memory import LIMIT, USED
 from sim.services.alert_sink.restarts import METRIC

@@ -12,9 +12,9 @@ from typing import Any
 
 import pytest
 
-from sim.backends.containers.stack import DocumentedStack
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.servers.object_store.setup import public_read
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED
-from sim.servers.object_store.setup import public_read
 from tests.docker.kept import SIM, kept_stack
 
 STACK = "sabotage"

@@ -8,8 +8,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from sim.documented.record import RECORD_FILE, read_record
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN
-from sim.record import RECORD_FILE, read_record
 from sim.verdict import Status
 
 _NAMES = tuple(f"conformance/cache-{topic}" for topic in ("answer", "password-required", "port", "wrong-password"))

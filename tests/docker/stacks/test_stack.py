@@ -23,8 +23,8 @@ import psutil
 import pytest
 from docker.errors import DockerException
 
-from sim.backends.containers import labels
 from sim.clock import SystemClock
+from sim.engine import labels
 from sim.support.waiting import poll
 from sim.topology.load import topology_text
 from tests.docker.deadlines import DEADLINE_S

@@ -11,14 +11,14 @@ import time
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from sim.actions.backup.catalogue import read_catalogue
-from sim.actions.backup.content import read, store
-from sim.actions.backup.manifest import write_manifest
-from sim.actions.backup.places import FolderPlace
-from sim.backends.containers.stack import DocumentedStack
 from sim.cli.data.backup_places import backup_key
 from sim.clock import SystemClock
-from sim.servers.mysql.backup.session import backticked, root_session
+from sim.documented.backup.catalogue import read_catalogue
+from sim.documented.backup.content import read, store
+from sim.documented.backup.manifest import write_manifest
+from sim.documented.backup.places import FolderPlace
+from sim.documented.containers.stack import DocumentedStack
+from sim.servers.mysql.dump_session import backticked, root_session
 from sim.support.waiting import poll
 from tests.docker.kept import SIM
 

@@ -9,7 +9,7 @@ import struct
 from collections.abc import Callable, Iterator
 from random import Random
 
-from sim.servers.mysql.backup.session import backticked
+from sim.servers.mysql.dump_session import backticked
 
 Value = Callable[[Random], str]
 _NAMES = ("plain", "with space", "tick`s", "é名", "se;mi", "o'q", "do.t", "select", "per%s", "back\\slash")

@@ -15,8 +15,8 @@ from typing import Any
 
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.stack import open_stack
+from sim.documented.containers.stack import open_stack
+from sim.engine.connection import connect
 from sim.history import Outcome
 from tests.docker.kept import kept_stack
 

@@ -14,8 +14,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from random import Random
 
-from sim.backends.containers.stack import DocumentedStack
 from sim.clock import SystemClock
+from sim.documented.containers.stack import DocumentedStack
 from sim.errors import SimError
 from sim.services.contract.problem import Problem
 from sim.services.framework.settings import DatabaseSettings

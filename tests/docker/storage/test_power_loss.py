@@ -11,11 +11,11 @@ from pathlib import Path
 import pytest
 import yaml
 
-from sim.backends.containers import labels
-from sim.backends.containers.engine import connect
-from sim.backends.containers.power_loss import disk
-from sim.backends.power_loss import NoDiskError
 from sim.clock import SystemClock
+from sim.engine import labels
+from sim.engine.connection import connect
+from sim.stacks.loop_disks import disk
+from sim.stacks.power_loss import NoDiskError
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.judged_again import assert_judged_alike

@@ -14,15 +14,15 @@ import pytest
 from sim.scenarios.failover import cache_and_store_crash, mysql_crash, shop_drills
 from sim.scenarios.failover.broker import broker_drills
 
-from sim.actions.faults.by_hand import context_on
-from sim.actions.load.probing import Question, probing
-from sim.actions.load.publishing import PublishSpec, pipelining
-from sim.actions.load.writing import Entries, writing
-from sim.backends.containers.stack import DocumentedStack
-from sim.checks.blast_radius import KINDS
 from sim.checks.recovery import OperationTimeline, operation_timeline
 from sim.clock import SystemClock
+from sim.documented.checks.blast_radius import KINDS
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.load.probing import Question, probing
+from sim.documented.load.publishing import PublishSpec, pipelining
+from sim.faults.by_hand import context_on
 from sim.history import Outcome, only
+from sim.load.writing import Entries, writing
 from sim.scenario import ScenarioContext
 from sim.support.waiting import poll
 from sim.topology.load import parse_topology

@@ -8,19 +8,19 @@ from random import Random
 
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.lifecycle import start_stack
-from sim.backends.containers.stack import DocumentedStack
-from sim.backends.preparing import StackOptions, prepare
+from sim.documented.backends.preparing import StackOptions, prepare
+from sim.documented.containers.lifecycle import start_stack
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.servers.planning.connections import server_variables
+from sim.documented.servers.redis_cluster.plan import KIND
+from sim.documented.topology.plan.access import cache_users
+from sim.engine.connection import connect
 from sim.scenarios import SCENARIOS
-from sim.servers.planning.connections import server_variables
-from sim.servers.redis_cluster.plan import KIND
 from sim.services.framework import settings
 from sim.services.framework.cache import RedisCache
 from sim.services.framework.service import CacheGone
 from sim.support.waiting import poll
 from sim.topology.load import load_topology, read_topology_file
-from sim.topology.plan.access import cache_users
 from sim.verdict import Status
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.platform.order_controls_helpers import played

@@ -13,18 +13,17 @@ from typing import Any
 
 import pytest
 
-from sim.backends.containers.data import freshness
-from sim.backends.containers.engine import connect
-from sim.backends.containers.saved import active_faults, state
-from sim.backends.containers.stack import DocumentedStack, open_stack
+from sim.documented.containers.stack import DocumentedStack, open_stack
+from sim.documented.servers.mysql.settings import MySqlSettings
+from sim.documented.servers.object_store.setup import public_read
+from sim.documented.servers.rabbitmq.settings import RabbitSettings
+from sim.documented.topology.plan.access import bucket_users
+from sim.engine.connection import connect
 from sim.errors import EXIT_BAD_INPUT, EXIT_PASS, EXIT_UNKNOWN, Unreachable
 from sim.servers.mysql.admin import LocalAdmin
-from sim.servers.mysql.settings import MySqlSettings
 from sim.servers.object_store.s3.s3_connection import list_buckets
-from sim.servers.object_store.setup import public_read
-from sim.servers.rabbitmq.settings import RabbitSettings
+from sim.stacks.saved import active_faults, freshness, state
 from sim.topology.load import load_topology
-from sim.topology.plan.access import bucket_users
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import kept_stack
 

@@ -14,10 +14,10 @@ from random import Random
 
 import pytest
 
-from sim.backends.containers import labels
-from sim.backends.containers.saved import active_faults, state
-from sim.backends.containers.stack import open_stack
 from sim.clock import SystemClock
+from sim.documented.containers.stack import open_stack
+from sim.engine import labels
+from sim.stacks.saved import active_faults, state
 from sim.support.waiting import poll
 from tests.docker.kept import SIM, kept_stack, removed_afterwards
 from tests.docker.storage.databases import END, Server, next_second, wait_for_sleep, with_dump

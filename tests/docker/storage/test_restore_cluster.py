@@ -5,8 +5,8 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
-from sim.backends.containers.saved import active_faults
 from sim.clock import SystemClock
+from sim.stacks.saved import active_faults
 from sim.support.waiting import poll
 from tests.docker.kept import kept_stack
 from tests.docker.storage.databases import END, Server, next_second, wait_for_sleep, with_dump

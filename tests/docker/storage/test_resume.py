@@ -12,15 +12,15 @@ from contextlib import nullcontext
 import pika
 import pytest
 
-from sim.backends.containers import labels
-from sim.backends.containers.engine import connect
-from sim.backends.containers.pod.pods import PodEngine
-from sim.backends.containers.resuming import resume
-from sim.backends.containers.saved import active_faults
-from sim.backends.containers.stack import DocumentedStack, open_stack
-from sim.backends.containers.startup import NoProgress
-from sim.servers.rabbitmq.balanced import balancer_address
+from sim.documented.containers.pod.pods import PodEngine
+from sim.documented.containers.resuming import resume
+from sim.documented.containers.stack import DocumentedStack, open_stack
+from sim.documented.containers.startup import NoProgress
+from sim.documented.servers.rabbitmq.balanced import balancer_address
+from sim.engine import labels
+from sim.engine.connection import connect
 from sim.servers.web import http_request
+from sim.stacks.saved import active_faults
 from tests.docker.kept import SIM, kept_stack
 from tests.docker.ports import free_port
 

@@ -6,10 +6,10 @@ import os
 import subprocess
 from pathlib import Path
 
-from sim.backends.containers import labels
-from sim.servers.mysql_cluster.configuration import MEMBER
-from sim.servers.mysql_cluster.connect import _nodes
-from sim.servers.mysql_cluster.node import ONLINE
+from sim.documented.servers.mysql_cluster.configuration import MEMBER
+from sim.documented.servers.mysql_cluster.connect import _nodes
+from sim.documented.servers.mysql_cluster.node import ONLINE
+from sim.engine import labels
 from tests.docker.kept import SIM, kept_stack
 
 

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.stack import DocumentedStack, open_stack
+from sim.documented.containers.stack import DocumentedStack, open_stack
+from sim.engine.connection import connect
 from sim.history import Outcome
 from sim.servers.ledger_store import LedgerStore
 from tests.docker.kept import SIM, kept_stack, removed_afterwards

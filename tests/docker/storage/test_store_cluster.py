@@ -11,17 +11,17 @@ from random import Random
 
 import pytest
 
-from sim.backends.containers.stack import DocumentedStack
-from sim.backends.images.ensure import ensure_images
 from sim.clock import SystemClock
+from sim.documented.containers.stack import DocumentedStack
+from sim.documented.servers.object_store_cluster.plan import KIND
+from sim.documented.topology.plan.access import bucket_users
+from sim.engine.images.ensure import ensure_images
 from sim.servers.object_store.s3.s3_connection import REGION
-from sim.servers.object_store_cluster.plan import KIND
 from sim.services.contract.problem import Problem
 from sim.services.framework.bucket import S3Bucket
 from sim.services.framework.settings import BucketSettings
 from sim.support.waiting import poll
 from sim.topology.load import load_topology
-from sim.topology.plan.access import bucket_users
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import kept_stack
 from tests.docker.services.proxy import proxy

@@ -16,7 +16,7 @@ import docker
 import pytest
 from docker.errors import DockerException
 
-from sim.backends.images.ensure import ensure_images
+from sim.engine.images.ensure import ensure_images
 from sim.servers.endpoint import Endpoint
 from sim.topology.plan.model import Limits, ServerSpec
 from sim.topology.resolved_image import ResolvedImage

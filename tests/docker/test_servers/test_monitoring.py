@@ -9,16 +9,16 @@ from collections.abc import Callable, Iterator
 import docker
 import pytest
 
+from sim.documented.servers.alert_sink.client import SinkServer
+from sim.documented.servers.alert_sink.reading import to_plain_text
+from sim.documented.servers.alertmanager.client import AlertmanagerServer
+from sim.documented.servers.alertmanager.plan import SLACK_TEXT
+from sim.documented.servers.exporters.client import MetricsExporter
+from sim.documented.servers.prometheus.client import PrometheusServer
+from sim.documented.servers.readiness import ready_probe
 from sim.errors import Refused, Unreachable
-from sim.servers.alert_sink.client import SinkServer
-from sim.servers.alert_sink.reading import to_plain_text
-from sim.servers.alertmanager.client import AlertmanagerServer
-from sim.servers.alertmanager.plan import SLACK_TEXT
 from sim.servers.endpoint import Endpoint
-from sim.servers.exporters.client import MetricsExporter
-from sim.servers.prometheus.client import PrometheusServer
 from sim.servers.protocols.monitoring_protocol import Delivery
-from sim.servers.readiness import ready_probe
 from sim.servers.web import http_get, http_request
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.test_servers.conftest import container, server_spec

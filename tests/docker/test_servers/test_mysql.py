@@ -7,12 +7,12 @@ from collections.abc import Iterator, Mapping, Sequence
 import docker
 import pytest
 
+from sim.documented.servers.mysql.access import MySqlAccess
+from sim.documented.servers.readiness import ready_probe
 from sim.errors import Refused, Unreachable
 from sim.servers.endpoint import Endpoint
-from sim.servers.mysql.access import MySqlAccess
 from sim.servers.mysql.client import MySqlServer
 from sim.servers.mysql.permission_probes import ALL, GRANT_OPTION, PERMISSION_PROBES
-from sim.servers.readiness import ready_probe
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.test_servers.conftest import Running, container, server_spec
 

@@ -9,12 +9,12 @@ from concurrent.futures import ThreadPoolExecutor
 import docker
 import pytest
 
-from sim.backends.images.ensure import ensure_images
+from sim.documented.servers.object_store.setup import NONCURRENT_RULE, set_up_buckets
+from sim.documented.servers.readiness import ready_probe
+from sim.engine.images.ensure import ensure_images
 from sim.errors import Unreachable
 from sim.servers.endpoint import Endpoint
 from sim.servers.object_store.client import S3Server
-from sim.servers.object_store.setup import NONCURRENT_RULE, set_up_buckets
-from sim.servers.readiness import ready_probe
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.test_servers.conftest import container, image_of, server_spec
 from tests.docker.test_servers.object_store_helpers import CONFIG, DOCUMENTED, MINIO, SEAWEEDFS

@@ -18,15 +18,15 @@ import pytest
 from docker.types import IPAMConfig, IPAMPool
 
 from sim.clock import SystemClock
+from sim.documented.servers.rabbitmq.client import RabbitCluster
+from sim.documented.servers.rabbitmq.readiness import cluster_probe
+from sim.documented.servers.readiness import ready_probe
 from sim.errors import Refused, Unreachable
 from sim.history import Outcome
 from sim.servers.endpoint import Endpoint
 from sim.servers.protocols.messaging_protocol import Confirm
-from sim.servers.rabbitmq.client import RabbitCluster
 from sim.servers.rabbitmq.messaging.amqp import AmqpLogin, dial
 from sim.servers.rabbitmq.messaging.publisher import ConfirmedPublisher
-from sim.servers.rabbitmq.readiness import cluster_probe
-from sim.servers.readiness import ready_probe
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.loose import marks

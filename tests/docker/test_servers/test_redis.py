@@ -9,9 +9,9 @@ import pytest
 import redis
 
 from sim.clock import SystemClock
+from sim.documented.servers.readiness import ready_probe
 from sim.errors import Refused, Unreachable
 from sim.servers.endpoint import Endpoint
-from sim.servers.readiness import ready_probe
 from sim.servers.redis.client import RedisServer
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S

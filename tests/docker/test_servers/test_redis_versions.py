@@ -9,12 +9,12 @@ import pytest
 from sim.scenarios.isolation.checks.access import RESP, Access
 from sim.scenarios.isolation.checks.cache import commands_without_keys_problem
 
-from sim.backends.images.ensure import ensure_images
-from sim.backends.images.lock import LOCK_FILE, parse_lock
-from sim.servers.readiness import ready_probe
-from sim.servers.redis.access import RedisAccess
+from sim.documented.servers.readiness import ready_probe
+from sim.documented.servers.redis.access import RedisAccess
+from sim.documented.topology.plan.access import cache_commands
+from sim.engine.images.ensure import ensure_images
+from sim.engine.images.lock import LOCK_FILE, parse_lock
 from sim.servers.redis.permission_probes import ON_ALL, ON_KEYS, CacheAttempt
-from sim.topology.plan.access import cache_commands
 from sim.topology.resolved_image import ResolvedImage
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.test_servers.conftest import container, server_spec

@@ -5,7 +5,7 @@ from __future__ import annotations
 import docker
 import requests
 
-from sim.backends.kubernetes.operators.traefik import traefik_objects
+from sim.cluster.operators.traefik import traefik_objects
 from sim.servers.traefik.entry_points import PING_PATH
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.test_servers.conftest import container, image_of

@@ -130,7 +130,7 @@ def test_a_time_limit_interrupts_a_call_and_the_next_one_works(sim_platform):
 def test_no_container_has_a_proxy_and_testcontainers_keeps_its_reaper(sim_platform):
     from testcontainers.core.config import testcontainers_config  # noqa: PLC0415
 
-    from sim.backends.containers.engine import connect  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415
 
     containers = connect().containers.list(filters={"name": sim_platform.name})
     assert len(containers) >= 2

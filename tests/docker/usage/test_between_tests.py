@@ -17,15 +17,15 @@ from minio import Minio
 from minio.commonconfig import Tags
 
 import sim
-from sim.backends.containers.data import freshness
-from sim.backends.containers.data.resetting import record_contents
-from sim.backends.containers.engine import connect
-from sim.backends.containers.stack import DocumentedStack, open_stack
 from sim.clock import SystemClock
+from sim.documented.containers.data.resetting import record_contents
+from sim.documented.containers.stack import DocumentedStack, open_stack
+from sim.engine.connection import connect
 from sim.errors import RigError
 from sim.servers.object_store.policies import public_read
 from sim.servers.object_store.s3.s3_connection import s3_client
 from sim.servers.web import http_request
+from sim.stacks.saved import freshness
 from sim.support.waiting import poll
 from sim.testing import resetting
 from sim.testing.platform import Platform

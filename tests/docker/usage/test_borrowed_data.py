@@ -14,13 +14,13 @@ from contextlib import suppress
 import psutil
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.saved import checkpoints
-from sim.backends.kubernetes.lifecycle import stop_cluster
 from sim.clock import SystemClock
+from sim.cluster.lifecycle import stop_cluster
+from sim.develop.checkpoints import survey
+from sim.develop.opening import open_manifests
+from sim.engine.connection import connect
 from sim.errors import BadInput
-from sim.manifest_stack.checkpoints import survey
-from sim.manifest_stack.opening import open_manifests
+from sim.stacks.saved import checkpoints
 from sim.support.waiting import poll
 from tests.docker.kept import removed_afterwards
 from tests.docker.shared_cluster import skip_without_cluster

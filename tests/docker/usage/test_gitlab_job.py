@@ -14,10 +14,10 @@ from pathlib import Path
 
 import yaml
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.candidate import base_name
-from sim.backends.images.lock import load_lock
-from sim.backends.kubernetes.control_plane.prerequisites import cluster_images
+from sim.cluster.control_plane.prerequisites import cluster_images
+from sim.engine.connection import connect
+from sim.engine.images.candidate import base_name
+from sim.engine.images.lock import load_lock
 from tests.docker.hosts.remote_engine import RemoteEngine, remote_engine
 from tests.docker.hosts.throwaway_engine import needs_a_second_engine
 

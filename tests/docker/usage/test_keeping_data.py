@@ -15,7 +15,7 @@ from operator import methodcaller
 import psutil
 import pytest
 
-from sim.backends.containers.engine import connect
+from sim.engine.connection import connect
 from tests.docker.kept import SIM, removed_afterwards
 from tests.docker.programs.client_manifests import write_manifests
 from tests.docker.shared_cluster import skip_without_cluster

@@ -10,10 +10,10 @@ import pytest
 import requests
 import yaml
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.saved import cluster_state
+from sim.engine.connection import connect
 from sim.servers.discovered.developing import RowFiles
 from sim.servers.postgresql.contents import Database
+from sim.stacks.saved import cluster_state
 from tests.docker.kept import SIM, removed_afterwards
 from tests.docker.ports import free_port
 from tests.docker.programs.client_manifests import _object, _served, _server

@@ -21,8 +21,8 @@ import pytest
 import redis
 import requests
 
-from sim.backends.containers.engine import connect
 from sim.clock import SystemClock
+from sim.engine.connection import connect
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.unit.samples.own_programs import EXAMPLE

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.saved import state
+from sim.stacks.saved import state
 
 PAGES = [Path(__file__).parents[3] / "docs" / page for page in ("guides/testing.md", "reference/pytest-plugin.md")]
 

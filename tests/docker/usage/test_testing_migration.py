@@ -12,9 +12,9 @@ import pymysql
 import pytest
 
 import sim
-from sim.backends.containers import labels
-from sim.backends.containers.engine import connect
-from sim.backends.containers.saved import state
+from sim.engine import labels
+from sim.engine.connection import connect
+from sim.stacks.saved import state
 from sim.testing.platform import Platform
 
 _CONFTEST = """

@@ -15,9 +15,9 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.engine import connect, find_engine
-from sim.backends.containers.sweeping import stacks_present
 from sim.clock import SystemClock
+from sim.engine.connection import connect, find_engine
+from sim.stacks.sweeping import stacks_present
 from sim.support.waiting import poll
 from tests.docker.usage import patching_suite
 

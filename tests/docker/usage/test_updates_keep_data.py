@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from sim.backends.containers.saved import state
 from sim.clock import SystemClock
+from sim.stacks.saved import state
 from sim.support.waiting import wait_until
 from tests.docker.kept import SIM, removed_afterwards
 from tests.docker.shared_cluster import skip_without_cluster

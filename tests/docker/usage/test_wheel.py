@@ -15,8 +15,8 @@ from typing import Any
 
 import pytest
 
-from sim.backends.containers.engine import find_engine
 from sim.cli.docs import pages
+from sim.engine.connection import find_engine
 
 _REPOSITORY = Path(__file__).parents[3]
 PAGES = pages(_REPOSITORY)

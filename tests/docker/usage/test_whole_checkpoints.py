@@ -13,13 +13,13 @@ import pytest
 import trustme
 import yaml
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.saved import checkpoints
-from sim.backends.kubernetes.lifecycle import stop_cluster
-from sim.backends.kubernetes.nodes.copies import NodeCopies
 from sim.clock import SystemClock
-from sim.manifest_stack.opening import open_manifests
-from sim.manifest_stack.snapshot import save_snapshot
+from sim.cluster.lifecycle import stop_cluster
+from sim.cluster.nodes.copies import NodeCopies
+from sim.develop.opening import open_manifests
+from sim.develop.snapshot import save_snapshot
+from sim.engine.connection import connect
+from sim.stacks.saved import checkpoints
 from sim.support.waiting import poll
 from tests.docker.kept import SIM, removed_afterwards
 from tests.docker.programs.client_manifests import _object, _served

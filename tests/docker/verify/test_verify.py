@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.engine import connect
-from sim.backends.containers.saved import state
-from sim.backends.containers.sweeping import stacks_present
 from sim.clock import SystemClock
+from sim.engine.connection import connect
+from sim.stacks.saved import state
+from sim.stacks.sweeping import stacks_present
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.judged_again import assert_judged_alike

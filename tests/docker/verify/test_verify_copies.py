@@ -13,10 +13,10 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers import labels
-from sim.backends.containers.engine import connect
-from sim.backends.containers.sweeping import stacks_present
 from sim.clock import SystemClock
+from sim.engine import labels
+from sim.engine.connection import connect
+from sim.stacks.sweeping import stacks_present
 from sim.support.waiting import poll
 from tests.docker.example_shop import ERRORS, SHOP, errors_in
 from tests.docker.judged_again import assert_judged_alike

@@ -14,12 +14,12 @@ from pathlib import Path
 import pytest
 import yaml
 
-from sim.backends.containers.engine import connect
-from sim.backends.kubernetes.ephemeral.egress import CHECK, RUN
-from sim.backends.kubernetes.nodes.containers import Nodes
-from sim.backends.kubernetes.resources import CLAIMS, DEPLOYMENTS, NAMESPACES, PODS, VOLUMES, name_of, uid_of
-from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
+from sim.cluster.ephemeral.egress import CHECK, RUN
+from sim.cluster.nodes.containers import Nodes
+from sim.cluster.resources import CLAIMS, DEPLOYMENTS, NAMESPACES, PODS, VOLUMES, name_of, uid_of
+from sim.cluster.running import RunningCluster
+from sim.engine.connection import connect
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.judged_again import assert_judged_alike

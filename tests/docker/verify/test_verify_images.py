@@ -13,10 +13,10 @@ import pytest
 import requests
 from docker.errors import APIError
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.ensure import ensure_images
-from sim.backends.images.leftovers import task_labels
 from sim.clock import SystemClock
+from sim.engine.connection import connect
+from sim.engine.images.ensure import ensure_images
+from sim.engine.images.leftovers import task_labels
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
 from tests.docker.kept import SIM

@@ -12,11 +12,11 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.kubernetes.resources import DEPLOYMENTS, NODES, PODS
-from sim.backends.kubernetes.running import RunningCluster
 from sim.clock import SystemClock
+from sim.cluster.resources import DEPLOYMENTS, NODES, PODS
+from sim.cluster.running import RunningCluster
+from sim.support.quantities import parse_memory_bytes
 from sim.support.waiting import poll
-from sim.topology.quantities import parse_memory_bytes
 from tests.docker.kept import SIM
 from tests.docker.verify.verify_target_helpers import having, verified
 from tests.unit.samples.targets import MARKER, Object, resource, workload

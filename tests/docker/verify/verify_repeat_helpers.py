@@ -10,8 +10,8 @@ from contextlib import suppress
 import pytest
 from docker.errors import APIError
 
-from sim.backends.containers.engine import connect
-from sim.backends.images.ensure import ensure_images
+from sim.engine.connection import connect
+from sim.engine.images.ensure import ensure_images
 from tests.docker.shared_cluster import skip_without_cluster
 
 IMAGE = f"sim-test/web:{secrets.token_hex(4)}"

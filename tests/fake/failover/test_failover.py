@@ -16,8 +16,8 @@ from sim.scenarios.observability import board_faults
 from sim.checks import leadership
 from sim.checks.operations import INTENT
 from sim.cli.runs.drill_view import DrillState
+from sim.documented.run.selection import lasting
 from sim.history import Outcome
-from sim.run.selection import lasting
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.messaging_protocol import RaftLog
 from sim.verdict import Status

@@ -11,7 +11,7 @@ from sim.scenarios.isolation.mutants_network import NETWORK_MUTATIONS
 
 from sim.checks.operations import CANARY, EDGES, EQUIVALENT, MUTANT, PODS, SEEN
 from sim.history import Outcome
-from sim.topology.policy.objects import Cluster
+from sim.policies.objects import Cluster
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, judged, run
 from tests.memory.platform import FakePlatform

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from sim.scenarios.table import SCENARIOS
 
-from sim.run.selection import lasting
+from sim.documented.run.selection import lasting
 from sim.verdict import Status
 from tests.fake.platform_rehearsal import FakePlatformRun
 from tests.memory.servers.prometheus.fake import FakeMetricsServer

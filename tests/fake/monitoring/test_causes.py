@@ -8,13 +8,13 @@ from typing import Any
 import pytest
 from sim.scenarios.platform.last_items import last_items
 
-from sim.backends.interface import FoundStack
-from sim.backends.preparing import StackOptions
-from sim.backends.table import BACKENDS
+from sim.documented.backends.interface import FoundStack
+from sim.documented.backends.preparing import StackOptions
+from sim.documented.backends.table import BACKENDS
+from sim.documented.record import LeftOut
+from sim.documented.run.placement import assign, places_for
+from sim.documented.run.selection import select
 from sim.not_checked import NotChecked
-from sim.record import LeftOut
-from sim.run.placement import assign, places_for
-from sim.run.selection import select
 from sim.scenario import Scenario, ScenarioContext
 from sim.scenarios import SCENARIOS
 from sim.topology.load import TopologyFile

@@ -9,7 +9,7 @@ from sim.scenarios.isolation.edges import SCENARIOS as EDGES
 from sim.scenarios.isolation.policy_tests import SCENARIOS as POLICY_TESTS
 from sim.scenarios.isolation.under_policies import SCENARIOS as UNDER_POLICIES
 
-from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy
+from sim.policies.objects import Cluster, Direction, NetworkPolicy
 from tests.fake.drill_rehearsal import Sabotage
 from tests.memory.network import Flaws
 from tests.memory.platform import FakePlatform

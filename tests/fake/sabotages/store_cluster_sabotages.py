@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.servers.object_store_cluster.plan import KIND
+from sim.documented.servers.object_store_cluster.plan import KIND
 from tests.fake.drill_rehearsal import Sabotage
 from tests.memory.platform import FakePlatform
 

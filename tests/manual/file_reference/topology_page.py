@@ -8,11 +8,11 @@ from typing import Annotated, Any, Literal, Union, get_args, get_origin
 
 from pydantic.fields import FieldInfo
 
+from sim.support.quantities import format_duration, parse_cpu_cores, parse_duration_s, parse_memory_bytes
 from sim.topology.extending import BASES, EXTENDS, EXTENDS_DESCRIPTION
 from sim.topology.fields import Frozen
 from sim.topology.model import Topology
 from sim.topology.program import Program
-from sim.topology.quantities import format_duration, parse_cpu_cores, parse_duration_s, parse_memory_bytes
 
 _HEAD = """\
 # The keys of a topology file

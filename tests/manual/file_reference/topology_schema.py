@@ -11,8 +11,8 @@ from typing import Annotated, Any, Literal, Union, get_args, get_origin
 
 from pydantic.fields import FieldInfo
 
+from sim.support import quantities
 from sim.support.settings.keys import Schema, described
-from sim.topology import quantities
 from sim.topology.extending import BASES, EXTENDS, EXTENDS_DESCRIPTION
 from sim.topology.fields import Frozen
 from sim.topology.model import Topology

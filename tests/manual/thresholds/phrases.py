@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.backends.containers.on_host import resources
+from sim.engine.on_host import resources
 from sim.support.settings import load_settings
 from sim.verify.checks.load import bottleneck, growth, stages
 from sim.verify.cluster import wait_timer

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from sim.clock import Clock
-    from sim.servers.kind import Kind
+    from sim.documented.servers.kind import Kind
     from sim.topology.model import Topology
     from sim.topology.plan.model import ServerSpec
     from tests.memory.servers.processes import FakeProcesses
@@ -29,5 +29,5 @@ class Model:
 
 
 def model_of(kind: Kind) -> Model:
-    found: Model = import_module(f"{kind.package.replace('sim.servers', __package__)}.fake").MODEL
+    found: Model = import_module(f"{kind.package.replace('sim.documented.servers', __package__)}.fake").MODEL
     return found

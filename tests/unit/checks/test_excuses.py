@@ -9,11 +9,11 @@ from sim.scenarios.failover.checks.partitions import check_membership, with_chec
 from sim.scenarios.failover.checks.restoring import CLUSTER, QUEUES, SERVERS, check_restored
 
 from sim.checks import operations as ops
-from sim.checks.closing import counts
 from sim.checks.findings import Findings
-from sim.checks.judging import judge
 from sim.checks.outages import check_came_back
-from sim.checks.tables import not_the_documented_image
+from sim.documented.checks.closing import counts
+from sim.documented.checks.judging import judge
+from sim.documented.checks.tables import not_the_documented_image
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence, Scenario
 from sim.support.contention import Contention, Period

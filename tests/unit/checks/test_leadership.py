@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from sim.backends.containers.output.log_lines import parse_log
 from sim.checks.leadership import LeaderTerm, leader_at, leader_terms
+from sim.engine.output.log_lines import parse_log
 from sim.history import Outcome
 from tests.unit.samples.histories.drill_histories import LEADER, OTHER, seen
 

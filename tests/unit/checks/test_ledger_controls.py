@@ -9,9 +9,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from sim.scenarios.failover.checks.broker_drills import Promise, judge_broker_drill
 
-from sim.checks.blast_radius import BlastLimits, judge_blast_radius
 from sim.checks.durability import DurabilityPromise, judge_durability
 from sim.checks.operations import INVENTORY
+from sim.documented.checks.blast_radius import BlastLimits, judge_blast_radius
 from sim.history import Observation, Outcome, only
 from sim.verdict import Status
 from tests.unit.checks.entries_helpers import good

@@ -12,12 +12,12 @@ from sim.scenarios.kubernetes.checks.shopping import CALM, UPDATE
 
 from sim.checks import operations as ops
 from sim.checks.attempts import over_attempts
-from sim.checks.causes import INTERRUPTED
-from sim.checks.closing import counts
 from sim.checks.findings import Findings
-from sim.checks.judging import judge
+from sim.documented.checks.causes import INTERRUPTED
+from sim.documented.checks.closing import counts
+from sim.documented.checks.judging import judge
+from sim.documented.record import ScenarioResult
 from sim.history import Observation, Outcome
-from sim.record import ScenarioResult
 from sim.scenario import Evidence
 from sim.scenarios import SCENARIOS
 from sim.support.contention import Contention, Period

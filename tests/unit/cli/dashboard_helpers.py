@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.servers.planning.pods import build_plan
+from sim.documented.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
 from tests.memory.images import fake_images
 

@@ -23,10 +23,10 @@ from sim.cli.dashboard.parts import View
 from sim.cli.dashboard.runs import last_runs
 from sim.cli.dashboard.servers import ServerWatch
 from sim.cli.dashboard.serving import listen
+from sim.documented.boards.grafana import board_documents
+from sim.documented.boards.time_series import TimeSeries
+from sim.documented.report.charts.board_panel import chart, value_text
 from sim.errors import BadInput, RigError
-from sim.report.charts.board_panel import chart, value_text
-from sim.topology.boards.grafana import board_documents
-from sim.topology.boards.time_series import TimeSeries
 from tests.unit.cli.dashboard_helpers import PLAN, TOPOLOGY
 
 _LOG = "<script>alert(1)</script> \x1b[31mred\x1b[0m"

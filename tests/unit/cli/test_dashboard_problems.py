@@ -7,10 +7,10 @@ import subprocess
 from pathlib import Path
 from types import SimpleNamespace
 
-from sim.backends.containers.development.local_output import copied_to, kept_output
-from sim.backends.containers.output.log_streams import LogLine
 from sim.cli.dashboard.logs import log_rows
 from sim.cli.dashboard.problems import alert_sources, broken_servers, queues_of, worst_first
+from sim.stacks.development.local_output import copied_to, kept_output
+from sim.stacks.log_streams import LogLine
 from tests.unit.cli.dashboard_helpers import PLAN
 
 _TRACE = "0af7651916cd43dd8448eb211c80319c"

@@ -10,16 +10,16 @@ import pytest
 from click.testing import CliRunner
 
 import sim.cli.runs.judge
-from sim.checks.closing import verdict_of
-from sim.checks.judging import judge_history, judge_run
 from sim.cli.runs.judge import judge
+from sim.documented.checks.closing import verdict_of
+from sim.documented.checks.judging import judge_history, judge_run
+from sim.documented.record import RECORD_FILE
+from sim.documented.report.write import write_run
 from sim.errors import BadInput
 from sim.history import History, Observation, Outcome
-from sim.record import RECORD_FILE
 from sim.report.folders import point_latest
-from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE
-from sim.report.write import write_run
 from sim.scenario import Evidence, Scenario
+from sim.support.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.topology.load import load_topology, topology_text
 from sim.verdict import Verdict, failed, passed
 from tests.unit.samples.report_sample import sample_record

@@ -11,8 +11,8 @@ from sim.cli.app import cli
 from sim.cli.runs import quiet_view
 from sim.cli.terminal.spinner import heartbeat
 from sim.clock import SystemClock
+from sim.documented.run.live_verdict import LiveVerdict, VerdictUpdate
 from sim.history import ATTEMPT_MARK, Observation, Outcome
-from sim.run.live_verdict import LiveVerdict, VerdictUpdate
 from sim.scenarios import SCENARIOS
 from sim.support.waiting import poll
 from sim.verdict import Status

@@ -14,10 +14,10 @@ from click.testing import CliRunner, Result
 
 from sim.cli.runs.judge import judge
 from sim.cli.runs.run import run
+from sim.documented.record import RECORD_FILE, Record, Shard, read_record
+from sim.documented.report.summary import leaves_verdict_to_others
 from sim.errors import BadInput
-from sim.record import RECORD_FILE, Record, Shard, read_record
-from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE
-from sim.report.summary import leaves_verdict_to_others
+from sim.support.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.verdict import Fidelity, Status
 
 _NAMES = ("conformance/cache-version", "conformance/cache-port")

@@ -324,7 +324,7 @@ def test_deploying_and_repeating_refuse_what_they_cannot_do(options: str, refusa
 def test_where_the_nodes_cannot_run_the_static_steps_do_and_kind_is_offered(monkeypatch: pytest.MonkeyPatch) -> None:
     why = "rootless"
     engine = Mock(**{"info.return_value": {"SecurityOptions": [f"name={why}"]}})
-    for module in ("backends.kubernetes.control_plane.prerequisites", "verify.deployment.cluster_source"):
+    for module in ("cluster.control_plane.prerequisites", "verify.deployment.cluster_source"):
         monkeypatch.setattr(f"sim.{module}.connect", lambda: engine)
     monkeypatch.setenv("DOCKER_HOST", "unix:///no-engine.sock")
 

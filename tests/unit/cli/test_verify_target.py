@@ -11,8 +11,8 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from sim.backends.kubernetes.placement import questions
 from sim.cli.verify.command import verify_manifests
+from sim.cluster.placement import questions
 from sim.errors import BadInput, RigError
 from sim.manifests.target import reading
 from sim.manifests.target.reading import read_target, saving_command
@@ -50,7 +50,7 @@ def test_a_control_plane_that_does_not_start_is_unknown(monkeypatch: pytest.Monk
         raise RigError("No engine.")
 
     monkeypatch.setattr(questions, "connect", connect)
-    monkeypatch.setattr("sim.backends.containers.engine.connect", connect)
+    monkeypatch.setattr("sim.engine.connection.connect", connect)
     write_project(Path(), [workload("shop/web", 3), resource("Namespace", "shop")], _RUNNING)
     ran = CliRunner().invoke(verify_manifests, ["app.yaml", "--only", "1"], standalone_mode=False)
     assert (ran.return_value, "the scheduler gave no answer" in ran.stdout) == (3, True)

@@ -12,15 +12,15 @@ import yaml
 from click.testing import CliRunner
 
 from sim.cli.audit import audit
+from sim.documented.report.audit import audit_text
+from sim.documented.topology.budget_audit import budget_findings
 from sim.manifests.audit.answers import Answer, Asked, ServerAnswers, causes
 from sim.manifests.audit.audit import REFUSED, Audit, audit_set
-from sim.manifests.audit.topology_budgets import budget_findings
 from sim.manifests.read.paths import read_paths
-from sim.report.audit import audit_text
+from sim.policies.label_index import LabelIndex
+from sim.policies.objects import LabelSelector, Operator, Requirement
+from sim.support.object_id import ObjectId
 from sim.topology.load import parse_topology, topology_text
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.label_index import LabelIndex
-from sim.topology.policy.objects import LabelSelector, Operator, Requirement
 from tests.unit.samples.audit_mistakes import CORRECT, MISTAKES, manifest, service, workload
 from tests.unit.samples.auditing import audit_manifests
 

@@ -4,7 +4,7 @@ import pytest
 
 from sim.manifests.discover.connections.dependencies import dependencies
 from sim.manifests.discover.inventory import discover
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 _DB, _WEB = (ObjectId("shop", "Deployment", name, "apps") for name in ("db", "web"))
 

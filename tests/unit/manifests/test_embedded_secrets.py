@@ -9,8 +9,8 @@ import pytest
 
 from sim.manifests.discover.embedded import secrets_inside
 from sim.manifests.discover.inventory import discover
+from sim.support.object_id import ObjectId
 from sim.support.redaction import GATE, Gate
-from sim.topology.object_id import ObjectId
 
 _SECRET = "opens-nothing"
 

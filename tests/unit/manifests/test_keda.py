@@ -8,7 +8,7 @@ import pytest
 
 from sim.manifests.read.autoscalers import HPA
 from sim.manifests.target.model import hpa_bounds
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.checks.documented.platform import availability_differences
 from sim.verify.deployment.adaptations import Supply, adapt
 from tests.unit.samples.audit_mistakes import manifest, workload

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from sim.manifests.read.values import amount
-from sim.topology.marked_yaml import Plain
-from sim.topology.quantities import parse_cpu_cores, parse_duration_s, parse_memory_bytes
+from sim.support.marked_yaml import Plain
+from sim.support.quantities import parse_cpu_cores, parse_duration_s, parse_memory_bytes
 from tests.unit.samples.audit_mistakes import manifest, workload
 from tests.unit.samples.auditing import audit_manifests
 

@@ -10,7 +10,7 @@ from sim.manifests.audit.answers import Answer, ServerAnswers
 from sim.manifests.audit.audit import REFUSED, audit_set
 from sim.manifests.audit.schema import TABLE_FILE
 from sim.manifests.read.paths import read_paths
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from tests.unit.samples.audit_mistakes import manifest, workload
 
 _WEB = ObjectId("shop", "Deployment", "web", "apps")

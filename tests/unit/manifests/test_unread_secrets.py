@@ -6,7 +6,7 @@ import pytest
 
 from sim.manifests.discover.secrets import learn_objects
 from sim.manifests.discover.unread_secrets import secrets_in_text
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 
 @pytest.mark.parametrize(

@@ -12,13 +12,13 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from sim.checks.judging import grouped
 from sim.checks.operations import ATTEMPT, DOCUMENTED, INTENT, NAMES, STEP
 from sim.cli.runs.judge import judge
+from sim.documented.checks.judging import grouped
 from sim.history import Observation, Outcome
-from sim.report.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.scenario import Evidence
 from sim.scenarios import SCENARIOS
+from sim.support.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.topology.load import load_topology
 from sim.verdict import Status, Verdict
 

@@ -7,8 +7,8 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
-from sim.record import Record
-from sim.report.run.run_junit import render_junit
+from sim.documented.record import Record
+from sim.documented.report.run_junit import render_junit
 from sim.verdict import Status
 from tests.unit.samples.report_sample import sample_record, sample_topology
 

@@ -8,10 +8,10 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from sim.checks.operations import ATTEMPT, COUNTERS, DOCUMENTED, EDGES
+from sim.documented.report.charts.scenario_charts import charts
 from sim.history import Observation, Outcome
 from sim.report.charts.isolation import AccessResult, State, access_results, summary
 from sim.report.charts.isolation_matrix import common_suffix, isolation_matrix
-from sim.report.charts.scenario_charts import charts
 from tests.unit.samples.policies.matrix_sample import network_observations
 
 _CODES = {"let_in": ["0", "404"], "refused": ["403"]}

@@ -13,13 +13,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.backends.containers.output.log_excerpt import log_excerpt
+from sim.documented.record import Record
+from sim.documented.report.write import write_run
+from sim.engine.output.log_excerpt import log_excerpt
 from sim.history import History, Observation, Outcome, read_history
-from sim.record import Record
-from sim.report.stored_files import HISTORY_FILE
-from sim.report.write import write_run
 from sim.support.gated_output import safeguard_file
 from sim.support.redaction import GATE, MARK, Gate
+from sim.support.stored_files import HISTORY_FILE
 from sim.topology.model import Topology
 from sim.verdict import Status
 from tests.unit.samples.report_sample import SECRET, sample_logs, sample_observations, sample_record, sample_topology

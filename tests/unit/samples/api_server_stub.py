@@ -15,7 +15,7 @@ from urllib.parse import parse_qsl
 
 import pytest
 
-from sim.backends.kubernetes.api import Context, KubernetesApi
+from sim.cluster.api import Context, KubernetesApi
 
 Reply = tuple[int, Any] | tuple[int, Any, dict[str, str]]
 

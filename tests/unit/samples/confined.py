@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from sim.backends.kubernetes.drilled import Provided
-from sim.backends.kubernetes.ephemeral import egress
+from sim.cluster.drilled import Provided
+from sim.cluster.ephemeral import egress
 from sim.manifests.discover.inventory import Inventory
 from sim.verify.deployment.adaptations import Adapted, Supply, adapt
 from sim.verify.deployment.confinement import Confinement, confine, namespaces_for

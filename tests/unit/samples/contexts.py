@@ -7,13 +7,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, cast
 
-from sim.actions.faults.by_hand import context_on
-from sim.backends.undo import ActiveFault
 from sim.clock import Clock, SteppedClock
+from sim.documented.servers.planning.pods import build_plan
 from sim.errors import RigError
+from sim.faults.by_hand import context_on
 from sim.history import History, Outcome
 from sim.scenario import HostLoad, Limits, OneOffResult, ScenarioContext, ServerState, Usage
-from sim.servers.planning.pods import build_plan
+from sim.stacks.undo import ActiveFault
 from tests.memory.images import fake_images
 from tests.memory.platform import FakePlatform
 from tests.unit.samples.histories.drill_histories import topology

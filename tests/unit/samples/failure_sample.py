@@ -5,11 +5,11 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 
-from sim.actions.failed_requests.evidence import FailedRequest, FailedRequests, Line, Span, as_observation
-from sim.actions.failed_requests.monitoring import Watched, signals
+from sim.documented.boards.grafana import board_documents
+from sim.documented.boards.time_series import TimeSeries
+from sim.documented.failed_requests.evidence import FailedRequest, FailedRequests, Line, Span, as_observation
+from sim.documented.failed_requests.monitoring import Watched, signals
 from sim.history import Observation
-from sim.topology.boards.grafana import board_documents
-from sim.topology.boards.time_series import TimeSeries
 from sim.topology.model import Topology
 
 _TRACE = "4bf92f3577b34da6a3ce929d0e0e4736"

@@ -8,8 +8,8 @@ import random
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
-from sim.actions.load.pacing import Pacer, Progress
 from sim.history import Observation, Outcome
+from sim.load.pacing import Pacer, Progress
 from tests.unit.samples.histories.drill_histories import seen
 
 ENDS_S = 9.0

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from sim.backends.preparing import StackOptions, planner
-from sim.manifests.render.documented import documented_images
+from sim.documented.backends.preparing import StackOptions, planner
+from sim.documented.render.documented import documented_images
 from sim.topology.load import TopologyFile, parse_topology
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan

@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from types import SimpleNamespace
 
-from sim.backends.kubernetes.drilled import ON_OWN_CLUSTER, Provided
-from sim.backends.kubernetes.inspection.written_files import Listing, WrittenFile
+from sim.cluster.drilled import ON_OWN_CLUSTER, Provided
+from sim.cluster.inspection.written_files import Listing, WrittenFile
 from sim.history import History
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.observers.storage.file_kinds import is_within

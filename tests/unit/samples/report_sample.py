@@ -10,11 +10,11 @@ import sys
 from collections.abc import Mapping
 from pathlib import Path
 
-from sim.backends.containers.host_facts import Host
-from sim.backends.server_rows import ServerRow, StartupSpan
-from sim.checks.closing import verdict_of
+from sim.documented.checks.closing import verdict_of
+from sim.documented.record import ContradictionRow, ImageRow, Record, ScenarioResult
+from sim.engine.host_facts import Host
 from sim.history import Observation, Outcome
-from sim.record import ContradictionRow, ImageRow, Record, ScenarioResult
+from sim.stacks.server_rows import ServerRow, StartupSpan
 from sim.topology.load import load_topology
 from sim.topology.model import Topology
 from sim.topology.plan.model import Departure
@@ -338,7 +338,7 @@ def _load(rng: random.Random) -> list[Observation]:
 
 
 def main(directory: Path) -> None:
-    from sim.report.write import write_run  # noqa: PLC0415 - only when run by hand
+    from sim.documented.report.write import write_run  # noqa: PLC0415 - only when run by hand
     from tests.unit.samples.failure_sample import sample_failures  # noqa: PLC0415
 
     topology = sample_topology()

@@ -6,7 +6,7 @@ import queue
 from concurrent.futures import wait
 from typing import Any
 
-from sim.backends.containers.startup import Starter
+from sim.documented.containers.startup import Starter
 
 
 class Creations:

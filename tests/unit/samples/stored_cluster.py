@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.kubernetes.api import REVIEWS, KubernetesApi
-from sim.backends.kubernetes.ephemeral import removal
-from sim.backends.kubernetes.probing import relay
-from sim.backends.kubernetes.resources import (
+from sim.cluster.api import REVIEWS, KubernetesApi
+from sim.cluster.ephemeral import removal
+from sim.cluster.probing import relay
+from sim.cluster.resources import (
     DEPLOYMENTS,
     LEASES,
     NAMESPACES,
@@ -25,8 +25,8 @@ from sim.backends.kubernetes.resources import (
     namespace_of,
     uid_of,
 )
-from sim.backends.kubernetes.shared import guarding, lease
-from sim.backends.kubernetes.shared.requests import Target
+from sim.cluster.shared import guarding, lease
+from sim.cluster.shared.requests import Target
 from sim.verify.deployment import egress_block as fencing
 from tests.unit.samples.api_server_stub import ApiServer, Reply, Request, api_server
 

@@ -8,13 +8,13 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from sim.backends.interface import NewStack, ShowStartup, StackRequest
-from sim.backends.preparing import StackOptions
 from sim.clock import ScaledClock
-from sim.record import Record
-from sim.run.execution import Run
-from sim.run.workers.coordinator import Coordinator
-from sim.run.workers.messages import Assignment
+from sim.documented.backends.interface import NewStack, ShowStartup, StackRequest
+from sim.documented.backends.preparing import StackOptions
+from sim.documented.record import Record
+from sim.documented.run.execution import Run
+from sim.documented.run.workers.coordinator import Coordinator
+from sim.documented.run.workers.messages import Assignment
 from sim.support.wording import Say
 from sim.topology.load import TopologyFile, topology_text
 from tests.memory.backend import Memory

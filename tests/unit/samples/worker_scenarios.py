@@ -13,8 +13,8 @@ from pathlib import Path
 import psutil
 
 from sim.checks.operations import RIG_FAULT
+from sim.documented.run.workers.process import main
 from sim.history import Outcome
-from sim.run.workers.process import main
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.verdict import Verdict, failed, passed
 from tests.unit.samples.processes import is_running

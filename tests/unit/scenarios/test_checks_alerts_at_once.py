@@ -8,8 +8,8 @@ import pytest
 from sim.scenarios.alerts.checks.at_once import judge_each, short_of_memory
 from sim.scenarios.alerts.checks.calm import judge_calm
 
-from sim.checks.alerted import judge_alerted
 from sim.checks.operations import ACTIVE_ALERTS, ALERT, FAULT, MEMORY, TOLD
+from sim.documented.checks.alerted import judge_alerted
 from sim.history import Observation
 from sim.verdict import Status
 from tests.unit.samples.histories.drill_histories import evidence, seen, topology

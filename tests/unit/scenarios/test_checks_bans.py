@@ -23,9 +23,9 @@ from sim.scenarios.edge.checks.bans import (
 )
 
 from sim.checks.operations import BAN_TIME, BANNED, FAULT, FLOOD, INGRESS_REQUEST, INTENT
+from sim.documented.servers.traefik.answers import GATEWAY, NO_ROUTE, NOBODY
 from sim.history import Observation
 from sim.scenario import Evidence
-from sim.servers.traefik.answers import GATEWAY, NO_ROUTE, NOBODY
 from sim.support.contention import Contention
 from sim.verdict import Status, Verdict
 from tests.unit.samples.contention import BUSY, BUSY_WORDS, QUIET, recorded

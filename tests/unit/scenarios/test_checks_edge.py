@@ -7,8 +7,8 @@ from collections.abc import Iterable
 from sim.scenarios.edge.checks.outages import AFTER, BEFORE, DURING, judge_circuit_breaker, judge_killed
 
 from sim.checks.operations import FAULT, INGRESS_REQUEST
+from sim.documented.servers.traefik.answers import BREAKER, GATEWAY, UNREACHED
 from sim.history import Observation
-from sim.servers.traefik.answers import BREAKER, GATEWAY, UNREACHED
 from sim.verdict import Status
 from tests.unit.samples.histories.drill_histories import evidence, seen
 

@@ -11,14 +11,14 @@ from sim.scenarios.isolation.checks.edge_observations import SILENT, edges_seen,
 from sim.scenarios.isolation.checks.edge_selections import node_edges
 from sim.scenarios.isolation.checks.edges import Claim, judge_edges, policies_of
 
-from sim.backends.probing.model import NO_GREETING, NO_REPLY, NODE, Answer, Edge, Reach
 from sim.checks.operations import CANARY, EDGES, PODS
 from sim.history import Observation, Outcome
+from sim.policies.objects import Cluster, Direction, Protocol
+from sim.policies.verdict import oracle_of
 from sim.scenario import Evidence
+from sim.stacks.probing.model import NO_GREETING, NO_REPLY, NODE, Answer, Edge, Reach
 from sim.topology.model import Topology
 from sim.topology.plan.cluster import cluster_of
-from sim.topology.policy.objects import Cluster, Direction, Protocol
-from sim.topology.policy.verdict import oracle_of
 from sim.verdict import Status, Verdict
 from tests.unit.samples.topologies.plan_sample import packaged, plan
 

@@ -10,9 +10,9 @@ import pytest
 from sim.scenarios.kubernetes.checks import gitops as checks
 from sim.scenarios.kubernetes.gitops import SCENARIOS
 
-from sim.backends.kubernetes.inspection.parts import stand_ins
 from sim.checks import operations as ops
-from sim.checks.judging import judge
+from sim.cluster.inspection.parts import stand_ins
+from sim.documented.checks.judging import judge
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
 from sim.topology.load import read_topology_file

@@ -13,8 +13,8 @@ from sim.scenarios.platform.checks.replicas import judge_replicas
 from sim.scenarios.platform.checks.service_trouble import DURING, HEALED, Expected, judge_trouble
 from sim.scenarios.platform.checks.shopping_journey import Traced
 
-from sim.checks.journey import PROBLEM
 from sim.checks.operations import BURST, DARK, DRAINED, FLOOD, POD, PROBE, REPLIES, SHARE, TRACE, WELL
+from sim.documented.checks.journey import PROBLEM
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
 from sim.topology.load import load_topology

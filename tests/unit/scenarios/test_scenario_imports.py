@@ -19,7 +19,7 @@ _DRIVERS_AND_RUNTIME = (
     "redis",
     "requests",
     "locust",
-    "sim.backends.containers",
+    "sim.documented.containers",
 )
 
 

@@ -10,13 +10,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from sim.documented.servers.alertmanager.client import receiver_of
 from sim.errors import Refused, RigError, Unreachable
-from sim.servers.alertmanager.client import receiver_of
 from sim.servers.mysql.admin import LocalAdmin, quoted_identifier, quoted_text
 from sim.servers.mysql.driver import SocketAdmin
 from sim.servers.object_store.s3.s3_error import s3_error_code
 from sim.servers.rabbitmq.names import rabbit_environment, server_name
-from sim.topology.quantities import parse_duration_s
+from sim.support.quantities import parse_duration_s
 
 
 def _mysql_admin(code: int, *outputs: str) -> LocalAdmin:

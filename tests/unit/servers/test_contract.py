@@ -10,13 +10,13 @@ from contextlib import closing
 import grimp
 import pytest
 
-from sim.backends.images.lock import load_lock
 from sim.clock import SystemClock
+from sim.documented.servers.kinds import KINDS
+from sim.engine.images.lock import load_lock
 from sim.errors import SimError, Unreachable
 from sim.history import Outcome
 from sim.servers.discovered.login import Login
 from sim.servers.endpoint import Endpoint
-from sim.servers.kinds import KINDS
 from sim.servers.stores import STORES
 from tests.docker.server_samples import SAMPLES
 from tests.unit.samples.stores_sample import on_pvc, server_of
@@ -63,7 +63,7 @@ def test_without_a_server_no_write_is_acknowledged_and_no_inventory_is_empty(nam
 
 
 def test_the_table_loads_no_driver():
-    program = "import sys, sim.servers.kinds; print(*sys.modules)"
+    program = "import sys, sim.documented.servers.kinds; print(*sys.modules)"
     loaded = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True).stdout
     assert _DRIVERS.isdisjoint(loaded.split())
 

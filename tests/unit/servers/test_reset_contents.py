@@ -9,7 +9,6 @@ from typing import Any, Self
 
 import pytest
 
-from sim.backends.containers.data import freshness
 from sim.errors import EXIT_UNKNOWN, RigError
 from sim.servers.data_parts import RecordedContents
 from sim.servers.mysql import contents as mysql_contents
@@ -17,6 +16,7 @@ from sim.servers.mysql.contents import TableContents
 from sim.servers.object_store import contents as object_contents
 from sim.servers.object_store.contents import StoredObject
 from sim.servers.rabbitmq import contents as broker_contents
+from sim.stacks.saved import freshness
 
 _CREATE = "CREATE TABLE `users` (`id` int) ENGINE=InnoDB{} DEFAULT CHARSET=utf8mb4"
 

@@ -10,9 +10,9 @@ import pytest
 import requests
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 
+from sim.documented.servers.jaeger.client import JaegerServer
 from sim.errors import Refused
 from sim.servers.endpoint import Endpoint
-from sim.servers.jaeger.client import JaegerServer
 from sim.servers.protocols.trace_protocol import orphans
 from tests.unit.services.spans_sample import Site, trace_store
 

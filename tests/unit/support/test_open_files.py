@@ -6,7 +6,7 @@ import resource
 
 import pytest
 
-from sim.backends.containers.container import ulimits
+from sim.engine.container import ulimits
 from sim.support.open_files import NODE_OPEN_FILES, OPEN_FILES, raise_own_limit
 
 

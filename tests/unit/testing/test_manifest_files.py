@@ -2,8 +2,8 @@
 
 import pytest
 
-from sim.backends.kubernetes.nodes.changes import Change
-from sim.manifest_stack.checkpoints.members import Member
+from sim.cluster.nodes.changes import Change
+from sim.develop.checkpoints.members import Member
 from sim.testing.manifest_files import Mount, StackFiles
 
 

@@ -8,8 +8,8 @@ import sys
 
 import pytest
 
-from sim.backends.power_loss import NoDiskError
 from sim.errors import NotReady, Refused, RigError
+from sim.stacks.power_loss import NoDiskError
 from sim.testing import link, messages
 
 

@@ -10,12 +10,12 @@ from pathlib import Path
 import pytest
 
 import sim
+from sim.documented.servers.planning.pods import build_plan
+from sim.documented.topology.plan.backing import with_one_broker_node
 from sim.errors import BadInput
-from sim.servers.planning.pods import build_plan
+from sim.support.locks import lock, try_lock
 from sim.testing.keeper import Request
-from sim.testing.locks import lock, try_lock
 from sim.testing.marks import names_of, request_for
-from sim.topology.plan.backing import with_one_broker_node
 from sim.topology.plan.model import Plan
 from tests.unit.samples.topologies.plan_sample import SUBNET, images, packaged
 

@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from sim.errors import EXIT_BAD_INPUT, BadInput
-from sim.topology import marked_yaml
+from sim.support import marked_yaml
 from sim.topology.load import load_topology, parse_topology, topology_text
 from tests.unit.samples.topologies.topology_broken_files import BYTES, EDITS, TEXTS, Broken
 

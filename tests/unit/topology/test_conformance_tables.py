@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from sim.checks import tables
+from sim.documented.checks import tables
+from sim.documented.servers.planning.pods import build_plan
 from sim.scenario import Evidence
-from sim.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity

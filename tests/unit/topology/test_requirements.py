@@ -6,9 +6,9 @@ import re
 
 import pytest
 
-from sim.backends.preparing import available_kinds
+from sim.documented.backends.preparing import available_kinds
+from sim.documented.run.selection import applicable, select
 from sim.errors import BadInput
-from sim.run.selection import applicable, select
 from sim.scenarios import SCENARIOS, scenarios_for
 from sim.topology.model import Topology
 from sim.topology.plan.model import ServerKind

@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterable
 
 import pytest
 
-from sim.actions.faults.table import servers_hit
-from sim.backends.preparing import StackOptions, check_names, complete_plan
 from sim.cli.data.backup_places import database_names
+from sim.documented.backends.preparing import StackOptions, check_names, complete_plan
 from sim.errors import BadInput
+from sim.faults.table import servers_hit
 from sim.topology.load import load_topology, read_topology_file
 from sim.topology.plan.model import Plan
 from sim.topology.plan.resolver import by_deployment, fault_targets, pods_called, server_called, servers_to_start

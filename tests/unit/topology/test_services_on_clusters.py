@@ -9,17 +9,17 @@ import pytest
 from click.testing import CliRunner
 
 from sim.cli.render import render
+from sim.documented.run.selection import applicable
+from sim.documented.servers.kinds import KINDS
+from sim.documented.servers.planning.connections import service_variables
 from sim.errors import BadInput
-from sim.run.selection import applicable
+from sim.policies.objects import Protocol
+from sim.policies.verdict import oracle_of
 from sim.scenarios import SCENARIOS
-from sim.servers.kinds import KINDS
-from sim.servers.planning.connections import service_variables
 from sim.topology.load import parse_topology, topology_text
 from sim.topology.model import Topology
 from sim.topology.plan.cluster import cluster_of
 from sim.topology.plan.model import Plan
-from sim.topology.policy.objects import Protocol
-from sim.topology.policy.verdict import oracle_of
 from tests.unit.samples.topologies.plan_sample import plan
 
 _ALL = "mysql-cluster, redis-cluster, object-store-cluster"

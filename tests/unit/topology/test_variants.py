@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.checks.capacity.stations import deployments
+from sim.documented.capacity.stations import deployments
 from sim.errors import BadInput
 from sim.scenarios import scenarios_for
 from sim.topology.names import chosen_environment

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.backends.kubernetes.operators.rabbitmq_objects import rabbitmq_objects
+from sim.cluster.operators.rabbitmq_objects import rabbitmq_objects
 from sim.errors import BadInput
 from sim.manifests.audit.answers import Answer, ServerAnswers
 from sim.manifests.audit.audit import audit_set

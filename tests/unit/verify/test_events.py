@@ -14,7 +14,7 @@ import pytest
 
 from sim.clock import SystemClock
 from sim.history import History, Observation, Outcome, read_history
-from sim.report.stored_files import HISTORY_FILE
+from sim.support.stored_files import HISTORY_FILE
 from sim.verify import events
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops

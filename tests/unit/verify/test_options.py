@@ -6,9 +6,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from sim.backends.kubernetes.ephemeral.cluster import EphemeralCluster
-from sim.backends.kubernetes.own_cluster import OwnCluster
-from sim.backends.kubernetes.shared.cluster import SharedCluster
+from sim.cluster.ephemeral.cluster import EphemeralCluster
+from sim.cluster.own_cluster import OwnCluster
+from sim.cluster.shared.cluster import SharedCluster
 from sim.verify.options import LiveOptions
 
 
@@ -21,8 +21,8 @@ from sim.verify.options import LiveOptions
     ],
 )
 def test_options_and_cluster_agree_on_what_sim_may_do(options, kind, allowed, monkeypatch):
-    monkeypatch.setattr("sim.backends.kubernetes.own_cluster.NodeImages", Mock())
-    monkeypatch.setattr("sim.backends.kubernetes.own_cluster.NodePods", Mock())
+    monkeypatch.setattr("sim.cluster.own_cluster.NodeImages", Mock())
+    monkeypatch.setattr("sim.cluster.own_cluster.NodePods", Mock())
     remit = Mock(**{"consent.namespaces": ()})
     cluster = kind(Mock(), Mock(), Mock()) if kind is OwnCluster else kind(Mock(), remit, Mock(), Mock())
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.backends.kubernetes.drilled import Provided
+from sim.cluster.drilled import Provided
 from sim.verdict import Fidelity
 from sim.verify.upgrade.release import runs_own_build_of_a_new_image
 from tests.unit.samples.verifications.verify_live_sample import inventory_of

@@ -20,7 +20,7 @@ from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import mapping, selector, texts
 from sim.servers.discovered.container import parse_image
 from sim.servers.stores import OPERANDS
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 _ONE_NODE = frozenset({"ReadWriteOnce", "ReadWriteOncePod"})
 _TARGET = ("spec", "scaleTargetRef")

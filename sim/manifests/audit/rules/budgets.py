@@ -12,8 +12,8 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.pods import label_values, names_single_pods
 from sim.manifests.read.budgets import forbids_eviction
 from sim.manifests.read.values import mapping, selector
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at
+from sim.support.object_id import ObjectId
+from sim.support.plain import at
 
 _SELECTOR = ("spec", "selector")
 ONE_PDB = "Let only one PodDisruptionBudget select its pods."

@@ -16,8 +16,8 @@ from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import entries, labels, mapping, texts
 from sim.servers.rabbitmq.cluster_operator import LEGACY_PROBE, fails_startup_probe
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 
 # Kind → the keys that lead to a reference with a name, and the kind that it means unless it says another.
 _REFERENCES = {

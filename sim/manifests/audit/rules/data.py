@@ -23,9 +23,9 @@ from sim.manifests.read.values import mapping
 from sim.servers.discovered.container import Mount
 from sim.servers.discovered.store import RefusedMount
 from sim.servers.stores import STORES
+from sim.support.object_id import ObjectId
+from sim.support.plain import at
 from sim.support.secret_syntax import is_distinctive
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at
 
 _NO_SECRET = re.compile(r"true|false|yes|no|none|null|\d{1,3}|/.*|.*\$[({].*|.*\{\{.*|\w+:/.*", re.IGNORECASE)
 _ROUTING_KEY = re.compile(r"(?:ROUTING|BINDING|PARTITION)[_.-]?KEY$", re.IGNORECASE)

@@ -11,9 +11,9 @@ from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import entries, mapping, selector, texts
+from sim.support.object_id import ObjectId
+from sim.support.plain import at
 from sim.support.wording import listed
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at
 
 _GROUP = "gateway.networking.k8s.io"
 _ROUTES = ("HTTPRoute", "GRPCRoute", "TLSRoute", "TCPRoute", "UDPRoute")

@@ -18,9 +18,9 @@ from sim.manifests.discover.model import Service, Workload
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.pipelines import line_at
 from sim.manifests.read.values import mapping
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.name_resolution import dns_protocol
-from sim.topology.policy.objects import Cluster, Direction, NetworkPolicy, Pod, PodPort, Protocol
+from sim.policies.name_resolution import dns_protocol
+from sim.policies.objects import Cluster, Direction, NetworkPolicy, Pod, PodPort, Protocol
+from sim.support.object_id import ObjectId
 
 _QUALIFIED = re.compile(
     r"(?<![\w.$}%*-])((?:[a-z0-9-]{1,63}\.){2,3}svc(?:\.cluster\.local)?)(?![\w-]|\.\w)(?::(\d{1,5})\b)?"

@@ -11,8 +11,8 @@ from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.audit.rules.services import monitor_targets
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import labels, mapping, selector
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at
+from sim.support.object_id import ObjectId
+from sim.support.plain import at
 
 _SELECTORS = {
     "ServiceMonitor": "serviceMonitorSelector",

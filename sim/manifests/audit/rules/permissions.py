@@ -13,8 +13,8 @@ from sim.manifests.discover.containers import at
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import texts
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import walk
+from sim.support.object_id import ObjectId
+from sim.support.plain import walk
 
 _BINDINGS = ("RoleBinding", "ClusterRoleBinding")
 _BUILT_IN_ROLES = frozenset({"cluster-admin", "admin", "edit", "view", "extension-apiserver-authentication-reader"})

@@ -14,7 +14,7 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import entries, mapping, texts
 from sim.servers.discovered.container import Container
-from sim.topology.marked_yaml import Plain
+from sim.support.marked_yaml import Plain
 
 _ENFORCED = "pod-security.kubernetes.io/enforce"
 _BASELINE_CAPABILITIES = frozenset(

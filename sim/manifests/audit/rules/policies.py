@@ -14,10 +14,10 @@ from sim.manifests.audit.model import Remark, Rule, Severity
 from sim.manifests.discover.model import Workload
 from sim.manifests.pods import label_values
 from sim.manifests.read.manifest_set import FieldPath
-from sim.topology.object_id import ObjectId
-from sim.topology.policy import objects as network
-from sim.topology.policy.label_index import LabelIndex
-from sim.topology.policy.objects import EVERYTHING, NAMESPACE_NAME_LABEL, Direction, LabelSelector, Peer, Protocol
+from sim.policies import objects as network
+from sim.policies.label_index import LabelIndex
+from sim.policies.objects import EVERYTHING, NAMESPACE_NAME_LABEL, Direction, LabelSelector, Peer, Protocol
+from sim.support.object_id import ObjectId
 
 _PEERS = {Direction.INGRESS: "from", Direction.EGRESS: "to"}
 _ANY_ADDRESS = frozenset({network.IPBlock("0.0.0.0/0"), network.IPBlock("::/0")})

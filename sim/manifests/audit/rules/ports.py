@@ -14,8 +14,8 @@ from sim.manifests.discover.connections.spare_ports import is_spare
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import FieldPath
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 
 _LISTENS = re.compile(r"^PORT$|(?:HTTP|SERVER|APP|METRICS|HEALTH)\w*_PORT$|LISTEN|BIND|_URLS$", re.IGNORECASE)
 _OF_INJECTED_SIDECARS = frozenset({"http-envoy-prom", "linkerd-admin", "dapr-metrics"})

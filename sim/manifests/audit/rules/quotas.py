@@ -15,7 +15,7 @@ from sim.manifests.audit.rules.availability import may_be_unavailable
 from sim.manifests.discover.containers import at, requested_bytes
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import amount, mapping
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 _COMPUTED = re.compile(r"(?:(requests|limits)\.)?(cpu|memory)")
 _COUNTED = {"Service": "services", "Secret": "secrets", "ConfigMap": "configmaps"}

@@ -15,8 +15,8 @@ from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.kinds import is_cluster_wide, is_custom
-from sim.topology.object_id import ObjectId
-from sim.topology.validation.problems import near
+from sim.support.object_id import ObjectId
+from sim.support.problems import near
 
 # A GitOps controller is there before what it deploys.
 _BUILT_IN_NAMESPACES = frozenset(

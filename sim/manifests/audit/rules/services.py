@@ -15,10 +15,10 @@ from sim.manifests.discover.permissions import may_create_pods
 from sim.manifests.pods import label_values
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import labels, mapping, selector, texts
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.label_index import LabelIndex
-from sim.topology.policy.objects import LabelSelector
+from sim.policies.label_index import LabelIndex
+from sim.policies.objects import LabelSelector
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 
 _SELECTOR = ("spec", "selector")
 _ANYWHERE = "*"

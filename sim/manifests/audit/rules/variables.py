@@ -15,7 +15,7 @@ from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.placeholders import MADE_UP
 from sim.manifests.read.values import mapping
 from sim.servers.discovered.container import Container
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 _WHOLE = {"secretRef": "Secret", "configMapRef": "ConfigMap"}
 _ONE_KEY = {"secretKeyRef": "Secret", "configMapKeyRef": "ConfigMap"}

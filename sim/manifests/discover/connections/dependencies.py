@@ -14,7 +14,7 @@ from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.read.values import texts
 from sim.servers.discovered.container import Container, parse_image, text_of
 from sim.servers.stores import STORES
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 _NAME = r"([a-z][a-z0-9.-]{0,252})(?![\w.-])"
 # For scripts and templates. A Service is often called like an ordinary word, so the name alone is no reference.

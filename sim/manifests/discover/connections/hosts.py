@@ -11,7 +11,7 @@ from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.model import HostReference, Service, Workload
 from sim.manifests.read.values import entries, mapping, texts
 from sim.servers.stores import STORES
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 _NETWORK_SCHEME = re.compile(
     r"|(?:http|ws|grpc|amqp|redis|mqtt|smtp|imap|ldap|s?ftp|stomp)s?|h2c?|tcp|udp|tls|ssl|plaintext|sasl_\w+|ecto|valkey"

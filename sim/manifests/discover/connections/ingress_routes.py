@@ -13,8 +13,8 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.read.values import entries, labels, mapping, texts
 from sim.servers.discovered.container import FieldPath
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 
 _PATTERN = re.compile(r"\.[*+?]|[()*+?^$|\[\]\\{]")
 _HOST = re.compile(r"[\w.:-]+", re.ASCII)

@@ -9,8 +9,8 @@ from sim.manifests.discover.connections.hosts import by_name, hosts_in, resolve
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.read.values import selector
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at, entries, labels, walk
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at, entries, labels, walk
 
 _HOST_AND_PORT = re.compile(r"(?<![\w./-])([a-z][a-z0-9.-]*)[: ](\d{1,5})\b")
 _COMMENT = re.compile(r"^[ \t]*#.*", re.MULTILINE)

@@ -17,7 +17,7 @@ from sim.servers.discovered.usage import IdSearch, SearchResult
 from sim.servers.discovered.usage_access import Contents, PodAccess, Rejection, Rejections, Session, UsageAccess
 from sim.servers.ledger_store import SCRATCH
 from sim.servers.mysql import driver
-from sim.servers.mysql.backup.session import backticked, literal
+from sim.servers.mysql.dump_session import backticked, literal
 
 _Connect = Callable[[Login], "driver.Connection"]
 

@@ -17,7 +17,7 @@ from sim.servers.endpoint import Endpoint
 from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.servers.redis.discovered.connection import Connection
 from sim.servers.redis.ledger_store import result_of_write, value_of
-from sim.servers.redis_cluster.membership import Member, parse_members, slot_of
+from sim.servers.redis.membership import Member, parse_members, slot_of
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.discovered.container import Container, Value, text_of
-from sim.topology.plain import entries
+from sim.support.plain import entries
 
 CREATES_ACCOUNTS = re.compile(
     r"CREATE\s+(?:USER|ROLE|DATABASE|SCHEMA)|ALTER\s+(?:USER|ROLE)|createdb|createuser|add_user|change_password",

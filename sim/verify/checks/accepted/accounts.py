@@ -16,7 +16,7 @@ from sim.result import Result, Rule, Severity, Step
 from sim.servers.discovered.container import Container, Value, text_of
 from sim.servers.discovered.login import Credentials
 from sim.servers.stores import STORES
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.checks.accepted.account_scripts import CREATES_ACCOUNTS, AccountScript, account_scripts
 
 WRONG_PASSWORD = Rule(

@@ -12,7 +12,7 @@ from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import Location, ManifestSet
 from sim.manifests.read.values import entries, mapping
 from sim.result import Place, Result, Rule, Severity, Step
-from sim.topology.marked_yaml import Plain
+from sim.support.marked_yaml import Plain
 
 WITHOUT_EFFECT = Rule(
     "helm-value-without-effect",

@@ -12,9 +12,9 @@ from sim.manifests.read.manifest_set import FieldPath, Manifest, ManifestSet
 from sim.manifests.read.renderings import in_pod_template
 from sim.manifests.read.updates import hooks_of
 from sim.result import Details, Place, Result, Rule, Severity, Step
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at, entries, mapping, texts
 from sim.support.wording import listed
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at, entries, mapping, texts
 
 RENDERS_DIFFERENTLY = Rule(
     "rendering-restarts-pods",

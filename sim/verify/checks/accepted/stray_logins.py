@@ -14,7 +14,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.result import Result, Rule, Severity, Step
 from sim.servers.discovered.container import Value, text_of
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.checks.accepted.accounts import WRONG_PASSWORD, commands_and_files, container_of, login_of
 
 OTHER_DATABASE = Rule(

@@ -10,11 +10,11 @@ from sim.facts import Facts
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.values import labels
+from sim.policies.objects import Cluster, Direction, Namespace, NetworkPolicy, Pod, PodPort, Protocol
+from sim.policies.verdict import ConnectionResult, Oracle, oracle_of
 from sim.result import Place, Result, Severity
+from sim.support.object_id import ObjectId
 from sim.support.wording import counted, some
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.objects import Cluster, Direction, Namespace, NetworkPolicy, Pod, PodPort, Protocol
-from sim.topology.policy.verdict import ConnectionResult, Oracle, oracle_of
 from sim.verdict import Status
 from sim.verify.checks.documented import rules
 from sim.verify.checks.documented.pairs import Pair, Part

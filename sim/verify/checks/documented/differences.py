@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from sim.policies.objects import NetworkPolicy
 from sim.result import Result
 from sim.servers.discovered.container import parse_image
 from sim.topology.names import deployment_names
-from sim.topology.policy.objects import NetworkPolicy
 from sim.verdict import Status
 from sim.verify.checks.documented import rules
 from sim.verify.checks.documented.connections import connection_differences

@@ -13,7 +13,7 @@ from sim.manifests.discover.model import Server, Workload
 from sim.servers.discovered.container import Container, parse_image, text_of
 from sim.servers.discovered.store import Section
 from sim.servers.stores import STORES
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 _GENERIC = frozenset({"service", "svc", "app", "server", "deployment", "db", "database", "cluster"}) | {
     store.name for store in STORES.values() if store.section is Section.DATABASE

@@ -18,9 +18,9 @@ from sim.manifests.read.budgets import budget_over
 from sim.manifests.read.values import entries, mapping, selector
 from sim.result import Place, Result, Severity
 from sim.servers.discovered.container import Container, Value, parse_image, text_of
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 from sim.support.wording import some
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
 from sim.verify.checks.documented import rules
 from sim.verify.checks.documented.pairs import Pair
 from sim.verify.checks.documented.rules import Sides, compared

@@ -15,7 +15,7 @@ from sim.result import Place, Result, Severity
 from sim.servers.discovered.container import Container, FieldPath, Value, parse_image, text_of
 from sim.servers.discovered.store import Section
 from sim.servers.stores import OPERANDS
-from sim.topology.quantities import format_cpu, format_memory
+from sim.support.quantities import format_cpu, format_memory
 from sim.verify.checks.documented import rules
 from sim.verify.checks.documented.pairs import Pair, Part
 from sim.verify.checks.documented.rules import Sides, compared

@@ -6,13 +6,13 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from sim.backends.probing.model import Reach
 from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.discovered.store import Section
+from sim.stacks.probing.model import Reach
 from sim.support.wording import counted, listed
 from sim.topology.model import Topology
 from sim.verify.checks.subjects import Subjects, is_shared, not_checked

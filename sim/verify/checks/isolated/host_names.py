@@ -7,7 +7,6 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from sim.backends.probing.model import Reach
 from sim.facts import Facts, Problem
 from sim.history import Observation
 from sim.manifests.discover.containers import at
@@ -17,6 +16,7 @@ from sim.manifests.read.values import entries
 from sim.not_checked import NotChecked
 from sim.result import Details, Place, Result, Rule, Severity, Step
 from sim.servers.stores import STORES
+from sim.stacks.probing.model import Reach
 from sim.support.wording import counted, listed
 from sim.verify.checks.isolated.connections import canary_doubt
 from sim.verify.checks.subjects import Subjects, container_named, is_shared, not_checked

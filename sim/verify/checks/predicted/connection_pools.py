@@ -18,7 +18,7 @@ from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.discovered.capacity import ConnectionLimit
 from sim.servers.discovered.container import text_of
 from sim.servers.discovered.tuning import with_all_flags
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.checks.subjects import not_checked
 
 POOLS_EXCEED_LIMIT = Rule(

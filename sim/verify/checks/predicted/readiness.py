@@ -10,7 +10,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.probes import probe_number
 from sim.result import Result, Rule, Severity, Step
-from sim.topology.plain import at
+from sim.support.plain import at
 
 EARLY_TRAFFIC = Rule(
     "traffic-before-ready",

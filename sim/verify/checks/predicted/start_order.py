@@ -12,8 +12,8 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.result import Result, Rule, Severity, Step
 from sim.servers.discovered.container import Container, text_of
+from sim.support.object_id import ObjectId
 from sim.support.wording import listed
-from sim.topology.object_id import ObjectId
 
 GIVES_UP = Rule(
     "job-gives-up",

@@ -10,7 +10,7 @@ from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Place, Result
 from sim.servers.discovered.container import FieldPath
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.attempts import is_worse_failure
 from sim.verify.events.drills import DrillSubject

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
 
-from sim.backends.kubernetes.inspection.pod_status import container_statuses
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.inspection.pod_status import container_statuses
+from sim.cluster.resources import Object
 from sim.verify.cluster.not_ready import Cause
 from sim.verify.events.symptoms import Kind
 

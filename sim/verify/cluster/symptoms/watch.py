@@ -9,11 +9,11 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 
-from sim.backends.kubernetes.inspection.pod_status import container_statuses, is_ending, is_ready, restarts_of
-from sim.backends.kubernetes.inspection.readiness import has_condition
-from sim.backends.kubernetes.probing.own_pods import is_own
-from sim.backends.kubernetes.resources import EVENTS, JOBS, PODS, Object, name_of, namespace_of, uid_of
 from sim.clock import Clock
+from sim.cluster.inspection.pod_status import container_statuses, is_ending, is_ready, restarts_of
+from sim.cluster.inspection.readiness import has_condition
+from sim.cluster.probing.own_pods import is_own
+from sim.cluster.resources import EVENTS, JOBS, PODS, Object, name_of, namespace_of, uid_of
 from sim.verify.cluster.not_ready import Cause, cause_of, failed_probe
 from sim.verify.cluster.symptoms.owners import lineage_of
 from sim.verify.cluster.symptoms.sightings import (

@@ -5,15 +5,15 @@ from __future__ import annotations
 import copy
 from collections.abc import Collection, Mapping
 
-from sim.backends.kubernetes.operators.real.cert_manager import local_issuer
-from sim.backends.kubernetes.resources import Object, name_of
+from sim.cluster.operators.real.cert_manager import local_issuer
+from sim.cluster.resources import Object, name_of
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.operated import operator_of
 from sim.manifests.read.values import entries, texts
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 from sim.verify.deployment.adaptations import Adapted, mapping_at
 from sim.verify.deployment.operators.choice import own_operators
 from sim.verify.images import RESOURCE_IMAGE_FIELDS

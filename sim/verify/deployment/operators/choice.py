@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from itertools import product
 
-from sim.backends.kubernetes.operators.real import cert_manager, prometheus_operator
-from sim.backends.kubernetes.operators.real.operator import RealOperator
-from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
+from sim.cluster.operators.real import cert_manager, prometheus_operator
+from sim.cluster.operators.real.operator import RealOperator
+from sim.cluster.operators.real.table import REAL_OPERATORS
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.permissions import rules_for
 from sim.manifests.pods import may_lead_to_pods
 from sim.manifests.read.values import texts
-from sim.topology.marked_yaml import Plain
+from sim.support.marked_yaml import Plain
 
 _NOT_FOR_VERIFY = frozenset({"external-secrets", "gatekeeper"})
 """The first would ask a store outside the cluster for values that sim supplies. The second would judge sim's pods."""

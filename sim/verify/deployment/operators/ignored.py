@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from sim.backends.kubernetes.operators import certificates, rabbitmq_objects
+from sim.cluster.operators import certificates, rabbitmq_objects
 from sim.manifests.audit.pod_references import required_by
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import mapping
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
 
 _HONOURED = {"RabbitmqCluster": rabbitmq_objects.HONOURED_FIELDS, "Certificate": certificates.HONOURED_FIELDS}
 """The other stand-ins make nothing that a workload of the manifests runs with."""

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
-from sim.backends.kubernetes.applying import Applier
-from sim.backends.kubernetes.drilled import Provided
-from sim.backends.kubernetes.resources import CONFIG_MAPS, SECRETS, SERVICES
+from sim.cluster.applying import Applier
+from sim.cluster.drilled import Provided
+from sim.cluster.resources import CONFIG_MAPS, SECRETS, SERVICES
 from sim.history import Outcome
 from sim.manifests.discover.created import Created
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.operated import operator_of
 from sim.result import Replacement
+from sim.support.object_id import ObjectId
 from sim.support.waiting_text import waiting_text
-from sim.topology.object_id import ObjectId
 from sim.verdict import Fidelity
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import Cause, cause_of

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.inspection.health import HEALTHY, health_of
-from sim.backends.kubernetes.inspection.pod_status import has_ended, is_ready
-from sim.backends.kubernetes.resources import JOBS, Object, name_of, namespace_of, uid_of
-from sim.topology.object_id import ObjectId
+from sim.cluster.inspection.health import HEALTHY, health_of
+from sim.cluster.inspection.pod_status import has_ended, is_ready
+from sim.cluster.resources import JOBS, Object, name_of, namespace_of, uid_of
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.view import CONTROLLERS, View, owner_of
 
 

@@ -7,10 +7,10 @@ from concurrent.futures import Future
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 
-from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.operators.real.installing import install
-from sim.backends.kubernetes.operators.real.preparing import Prepared, preparing
-from sim.backends.kubernetes.operators.real.table import REAL_OPERATORS
+from sim.cluster.api import KubernetesApi
+from sim.cluster.operators.real.installing import install
+from sim.cluster.operators.real.preparing import Prepared, preparing
+from sim.cluster.operators.real.table import REAL_OPERATORS
 from sim.errors import SimError
 from sim.verify.context import Verification
 from sim.verify.deployment.operators.choice import operators_to_install, side_operators

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.resources import DEPLOYMENTS, name_of, namespace_of
+from sim.cluster.resources import DEPLOYMENTS, name_of, namespace_of
 from sim.manifests.discover.model import Workload
 from sim.manifests.pods import may_lead_to_pods
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.context import Verification
 from sim.verify.deployment.applying import Manifests
 from sim.verify.deployment.operators.choice import own_operators

@@ -12,8 +12,8 @@ from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import dependencies
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.supplied import is_supplied
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, all_pods
 from sim.verify.drills.faults.dependency import NoOpenPortError, can_be_scaled_to_zero, has_stopped, refusing, scale

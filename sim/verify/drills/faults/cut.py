@@ -7,12 +7,12 @@ from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 from functools import partial
 
-from sim.backends.kubernetes.resources import uid_of
+from sim.cluster.resources import uid_of
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
 from sim.support.wording import counted, listed
-from sim.topology.object_id import ObjectId
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, all_pods
 from sim.verify.drills.faults.silent_connections import close_at_client
 from sim.verify.events.connections import ConnectionCut

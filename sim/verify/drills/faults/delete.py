@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
-from sim.backends.effects import Effect
-from sim.backends.kubernetes.permissions import Disruption, permissions
-from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of, uid_of
+from sim.cluster.permissions import Disruption, permissions
+from sim.cluster.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.manifests.discover.model import Workload
-from sim.topology.object_id import ObjectId
+from sim.stacks.effects import Effect
+from sim.support.object_id import ObjectId
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone, first_pods, hit_each
 from sim.verify.drills.survey import READ_PDBS, Survey
 from sim.verify.events.drill_facts import DrillFacts

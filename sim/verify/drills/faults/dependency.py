@@ -6,14 +6,14 @@ import re
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 
-from sim.actions.faults.netfilter import Rule, creation_script, deletion_script
-from sim.backends.kubernetes.inspection.pod_status import has_ended
-from sim.backends.kubernetes.resources import Object, name_of, uid_of
+from sim.cluster.inspection.pod_status import has_ended
+from sim.cluster.resources import Object, name_of, uid_of
 from sim.errors import RigError
+from sim.faults.netfilter import Rule, creation_script, deletion_script
 from sim.manifests.discover.connections.dependencies import is_program, reachable
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import CONTROLLERS
 from sim.verify.drills.drill import Target

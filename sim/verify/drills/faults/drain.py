@@ -8,16 +8,16 @@ from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from sim.backends.effects import Effect
-from sim.backends.kubernetes.api import NOT_FOUND
-from sim.backends.kubernetes.drilled import DrilledCluster, apply_undo, cordon_of
-from sim.backends.kubernetes.inspection.pod_status import is_ending
-from sim.backends.kubernetes.permissions import RBAC, Disruption, permissions
-from sim.backends.kubernetes.resources import NODES, PODS, Object, name_of, namespace_of, uid_of
+from sim.cluster.api import NOT_FOUND
+from sim.cluster.drilled import DrilledCluster, apply_undo, cordon_of
+from sim.cluster.inspection.pod_status import is_ending
+from sim.cluster.permissions import RBAC, Disruption, permissions
+from sim.cluster.resources import NODES, PODS, Object, name_of, namespace_of, uid_of
 from sim.errors import Refused
 from sim.manifests.discover.model import Workload
+from sim.stacks.effects import Effect
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import why_unschedulable
 from sim.verify.cluster.shared_nodes import NodeUse

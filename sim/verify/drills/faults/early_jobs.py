@@ -6,14 +6,14 @@ import copy
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
-from sim.backends.kubernetes.ephemeral.egress import CHECK
-from sim.backends.kubernetes.inspection.pod_status import container_statuses
-from sim.backends.kubernetes.inspection.readiness import has_condition
-from sim.backends.kubernetes.resources import JOBS, Object, name_of
+from sim.cluster.ephemeral.egress import CHECK
+from sim.cluster.inspection.pod_status import container_statuses
+from sim.cluster.inspection.readiness import has_condition
+from sim.cluster.resources import JOBS, Object, name_of
 from sim.history import Outcome, only
 from sim.manifests.discover.model import Workload
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.checks.predicted.start_order import is_ordered
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder

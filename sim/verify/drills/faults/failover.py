@@ -7,12 +7,12 @@ from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
 
-from sim.backends.kubernetes.resources import Object, name_of
+from sim.cluster.resources import Object, name_of
 from sim.errors import RigError, SimError
 from sim.manifests.discover.model import Workload
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
 from sim.support.wording import counted, listed
-from sim.topology.object_id import ObjectId
 from sim.verify.checks.survives.attempts import drill_observations
 from sim.verify.checks.survives.data.durability import lost_with_its_pod
 from sim.verify.cluster.deployed import Deployed

@@ -9,14 +9,14 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.inspection.pod_status import has_ended, is_ending, is_ready
-from sim.backends.kubernetes.resources import PODS, SERVICES, Object, name_of, namespace_of, uid_of
+from sim.cluster.inspection.pod_status import has_ended, is_ending, is_ready
+from sim.cluster.resources import PODS, SERVICES, Object, name_of, namespace_of, uid_of
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
+from sim.support.object_id import ObjectId
 from sim.support.redaction import without_generated_passwords
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.held_pods import held
 from sim.verify.cluster.not_ready import Cause

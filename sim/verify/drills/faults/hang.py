@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
 
-from sim.backends.kubernetes.inspection.pod_status import container_statuses
-from sim.backends.kubernetes.resources import Object, name_of, uid_of
+from sim.cluster.inspection.pod_status import container_statuses
+from sim.cluster.resources import Object, name_of, uid_of
 from sim.errors import RigError
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll

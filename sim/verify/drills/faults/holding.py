@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from datetime import datetime
 
-from sim.backends.kubernetes.inspection.pod_status import is_running, statuses_after_init
+from sim.cluster.inspection.pod_status import is_running, statuses_after_init
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload

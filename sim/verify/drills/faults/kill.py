@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
-from sim.backends.effects import Effect
-from sim.backends.kubernetes.permissions import IN_PODS, Disruption
-from sim.backends.kubernetes.probing import killing
-from sim.backends.kubernetes.resources import Object, name_of
+from sim.cluster.permissions import IN_PODS, Disruption
+from sim.cluster.probing import killing
+from sim.cluster.resources import Object, name_of
 from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.model import Workload
-from sim.topology.object_id import ObjectId
+from sim.stacks.effects import Effect
+from sim.support.object_id import ObjectId
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, first_pods, first_servers, hit_each
 from sim.verify.drills.faults.restarts import have_restarted, status_of
 from sim.verify.drills.survey import READ_PDBS, Survey

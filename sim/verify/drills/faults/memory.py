@@ -9,7 +9,7 @@ import threading
 from contextlib import closing, suppress
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.resources import Object, name_of, uid_of
+from sim.cluster.resources import Object, name_of, uid_of
 from sim.errors import Refused, SimError, Unreachable
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.ledger_store import Filler, Fullness

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 
-from sim.actions.faults.netfilter import Rule, counted_packets, creation_script, deletion_script, listing_command
-from sim.backends.kubernetes.drilled import DrilledCluster
-from sim.backends.kubernetes.resources import Object, name_of
+from sim.cluster.drilled import DrilledCluster
+from sim.cluster.resources import Object, name_of
 from sim.errors import RigError
+from sim.faults.netfilter import Rule, counted_packets, creation_script, deletion_script, listing_command
 
 _TABLE = "sim_partition"
 _RESET = "meta l4proto tcp counter reject with tcp reset"

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.resources import PODS, SERVICES, Object, name_of, namespace_of, uid_of
+from sim.cluster.resources import PODS, SERVICES, Object, name_of, namespace_of, uid_of
 from sim.errors import RigError, SimError
 from sim.manifests.discover.clusters import Cluster, Watcher, clusters_of
 from sim.manifests.discover.model import Workload

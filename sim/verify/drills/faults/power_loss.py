@@ -10,13 +10,13 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 
-from sim.backends.kubernetes.drilled import VolatileDisks
-from sim.backends.kubernetes.resources import name_of
-from sim.backends.power_loss import NoDiskError
+from sim.cluster.drilled import VolatileDisks
+from sim.cluster.resources import name_of
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.manifests.discover.model import Server, Workload
-from sim.topology.object_id import ObjectId
+from sim.stacks.power_loss import NoDiskError
+from sim.support.object_id import ObjectId
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, all_pods, first_servers
 from sim.verify.drills.faults.restarts import have_restarted, prompting_kubelets
 from sim.verify.drills.survey import Survey

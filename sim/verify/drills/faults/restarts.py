@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from sim.backends.kubernetes.inspection.pod_status import container_statuses
-from sim.backends.kubernetes.resources import Object, uid_of
+from sim.cluster.inspection.pod_status import container_statuses
+from sim.cluster.resources import Object, uid_of
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.rollout import prompt_kubelet

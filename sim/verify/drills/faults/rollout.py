@@ -6,15 +6,15 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 
-from sim.backends.effects import Effect
-from sim.backends.kubernetes.drilled import Undo, apply_undo, undo_of
-from sim.backends.kubernetes.inspection.health import holds_updates_back
-from sim.backends.kubernetes.inspection.pod_status import has_ended, is_ready
-from sim.backends.kubernetes.permissions import Disruption, permissions
-from sim.backends.kubernetes.resources import PODS, Object, name_of, uid_of
+from sim.cluster.drilled import Undo, apply_undo, undo_of
+from sim.cluster.inspection.health import holds_updates_back
+from sim.cluster.inspection.pod_status import has_ended, is_ready
+from sim.cluster.permissions import Disruption, permissions
+from sim.cluster.resources import PODS, Object, name_of, uid_of
 from sim.errors import SimError
 from sim.manifests.discover.model import Workload
-from sim.topology.object_id import ObjectId
+from sim.stacks.effects import Effect
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.rollout import is_rolled_out
 from sim.verify.cluster.shared_nodes import NodeUse

@@ -10,15 +10,15 @@ from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
-from sim.actions.faults.netfilter import Rule, counted_packets, creation_script, deletion_script, listing_command
-from sim.backends.kubernetes.resources import Object, name_of
+from sim.cluster.resources import Object, name_of
 from sim.errors import RigError
+from sim.faults.netfilter import Rule, counted_packets, creation_script, deletion_script, listing_command
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.drills.faults.dependency import run_in_network
 from sim.verify.observers.sockets import address_and_port
 
 _LIST = ("ss", "--no-header", "--tcp", "--numeric", "state", "established")
-_CLOSE = ("python3", "-S", "-m", "sim.backends.containers.on_host.closing")
+_CLOSE = ("python3", "-S", "-m", "sim.engine.on_host.closing")
 
 
 @dataclass(frozen=True, slots=True, order=True)

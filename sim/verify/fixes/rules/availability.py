@@ -11,7 +11,7 @@ from sim.manifests.discover.scaling import is_declared_cache, replica_obstacle, 
 from sim.manifests.pods import Pods
 from sim.manifests.read.budgets import forbids_eviction
 from sim.manifests.read.values import mapping, selector
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.events.drill_names import DRAINED, EVICTED
 from sim.verify.fixes.change import (
     NO_RISK,

@@ -12,7 +12,7 @@ from sim.manifests.discover.model import Server
 from sim.manifests.discover.scaling import is_declared_cache
 from sim.servers.discovered.container import Container, FieldPath, text_of
 from sim.servers.discovered.corrections import Concern, Correction
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.checks.predicted.memory import memory_limit_bytes
 from sim.verify.fixes.change import NO_RISK, Change, Edit, Finding, NoPatchError, Verb, listed_at, value_at
 

@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 
 @dataclass(frozen=True, slots=True)

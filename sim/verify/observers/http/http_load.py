@@ -13,18 +13,18 @@ from http import HTTPStatus
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from sim.actions.load.direct import DirectLoad
-from sim.actions.load.open_loop import Segment
 from sim.errors import BadInput, Refused, RigError
 from sim.history import Outcome
+from sim.load.direct import DirectLoad
+from sim.load.open_loop import Segment
 from sim.manifests.discover.connections.hosts import resolve
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort
 from sim.servers.endpoint import Endpoint
 from sim.servers.web import http_request
+from sim.support.object_id import ObjectId
 from sim.support.pipes import child_environment
 from sim.support.settings.objectives import Objective
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.view import Backend

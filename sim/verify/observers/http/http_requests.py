@@ -13,8 +13,8 @@ from http import HTTPStatus
 from itertools import groupby
 from typing import TypedDict
 
-from sim.backends.kubernetes.probing.http_clients import HttpAnswer, HttpClient, all_answers, answers_of
-from sim.backends.kubernetes.resources import Object, name_of, uid_of
+from sim.cluster.probing.http_clients import HttpAnswer, HttpClient, all_answers, answers_of
+from sim.cluster.resources import Object, name_of, uid_of
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.manifests.discover.connections.ingress_routes import https_hosts

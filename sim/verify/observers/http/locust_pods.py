@@ -6,12 +6,12 @@ import csv
 from collections.abc import Sequence
 from functools import partial
 
-from sim.backends.kubernetes.drilled import DrilledCluster
-from sim.backends.kubernetes.probing import own_pods
-from sim.backends.kubernetes.probing.relay import ready_pod
-from sim.backends.kubernetes.resources import NETWORK_POLICIES, NODES, PODS, Object, name_of
-from sim.backends.kubernetes.shared.limits import LOCUST_IMAGE
 from sim.clock import SystemClock
+from sim.cluster.drilled import DrilledCluster
+from sim.cluster.probing import own_pods
+from sim.cluster.probing.relay import ready_pod
+from sim.cluster.resources import NETWORK_POLICIES, NODES, PODS, Object, name_of
+from sim.cluster.shared.limits import LOCUST_IMAGE
 from sim.errors import RigError
 from sim.support.waiting import wait_until
 from sim.verify.events.load import LoadFigures

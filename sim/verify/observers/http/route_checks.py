@@ -8,8 +8,8 @@ from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from urllib.parse import unquote
 
-from sim.backends.kubernetes.probing.http_clients import HttpAnswer, HttpClient
-from sim.backends.kubernetes.resources import name_of
+from sim.cluster.probing.http_clients import HttpAnswer, HttpClient
+from sim.cluster.resources import name_of
 from sim.errors import BadInput
 from sim.history import Outcome
 from sim.manifests.discover.connections.ingress_routes import IngressRoute, public_hosts

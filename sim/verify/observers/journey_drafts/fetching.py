@@ -8,12 +8,12 @@ from dataclasses import replace
 from functools import cache
 from typing import Any
 
-from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse, HttpSender
+from sim.cluster.probing.http_sender import HttpRequest, HttpResponse, HttpSender
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.connections.ingress_routes import https_hosts
+from sim.support.object_id import ObjectId
 from sim.support.redaction import GATE
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.clients import RouteTried

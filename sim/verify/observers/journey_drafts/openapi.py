@@ -9,8 +9,8 @@ from dataclasses import dataclass, replace
 from typing import Any
 from urllib.parse import urlencode
 
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at, entries, mapping
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at, entries, mapping
 from sim.verify.events.journey_drafts import TO_FILL_IN, Draft, DraftRequest
 from sim.verify.observers.journey_drafts import words
 from sim.verify.observers.journey_drafts.schemas import Schema, Schemas, is_file

@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at, entries, mapping, texts
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at, entries, mapping, texts
 from sim.verify.events.journey_drafts import TO_FILL_IN
 from sim.verify.observers.journey_drafts import words
 

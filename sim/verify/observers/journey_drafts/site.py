@@ -7,10 +7,10 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from http import HTTPStatus
 
-from sim.backends.kubernetes.probing.http_sender import HttpResponse
+from sim.cluster.probing.http_sender import HttpResponse
 from sim.manifests.read.chart_values import document_in
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import mapping
+from sim.support.marked_yaml import Plain
+from sim.support.plain import mapping
 from sim.verify.events.journey_drafts import Draft
 from sim.verify.observers.journey_drafts import words
 from sim.verify.observers.journey_drafts.forms import draft_from_forms, links_to_follow

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
-from sim.backends.kubernetes.resources import name_of
+from sim.cluster.resources import name_of
 from sim.errors import SimError
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Service, Workload

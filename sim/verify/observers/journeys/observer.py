@@ -10,16 +10,16 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TypeVar
 
-from sim.backends.kubernetes.probing.http_sender import HttpSender
-from sim.backends.kubernetes.shared.consent import Consent
+from sim.cluster.probing.http_sender import HttpSender
+from sim.cluster.shared.consent import Consent
 from sim.errors import BadInput, SimError
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
+from sim.support.object_id import ObjectId
 from sim.support.redaction import GATE
 from sim.support.settings.journeys import Journey
 from sim.support.waiting import poll
 from sim.support.wording import counted, listed
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journeys import Idleness, JourneyCounted, JourneyTried, journey_target

@@ -10,8 +10,8 @@ from sim.errors import BadInput
 from sim.manifests.discover.connections.dependencies import is_program, likely_dependencies, main_container
 from sim.manifests.discover.data_signs import signs_of_a_store
 from sim.manifests.discover.inventory import Inventory
+from sim.support.object_id import ObjectId
 from sim.support.settings.journeys import Journey, Request
-from sim.topology.object_id import ObjectId
 from sim.verify.observers.journeys.entrances import Entrance, Entrances, workload_for
 
 _Needs = Mapping[ObjectId, Collection[ObjectId]]

@@ -6,11 +6,11 @@ import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
-from sim.backends.kubernetes.shared.consent import ALLOWED, LABEL, Consent
+from sim.cluster.shared.consent import ALLOWED, LABEL, Consent
 from sim.manifests.discover.connections.possible_addresses import PossibleAddress, service_names
+from sim.support.object_id import ObjectId
 from sim.support.redaction import GATE
 from sim.support.wording import listed
-from sim.topology.object_id import ObjectId
 from sim.verify.observers.journeys.path import JourneyPath
 from sim.verify.observers.journeys.surroundings import Peer, ServiceName, Surroundings
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from sim.backends.kubernetes.resources import name_of
+from sim.cluster.resources import name_of
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.recorder import Recorder

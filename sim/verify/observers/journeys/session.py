@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from typing import cast
 
-from sim.backends.kubernetes.probing.http_sender import HttpResponse
+from sim.cluster.probing.http_sender import HttpResponse
 from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.servers.protocols.messaging_protocol import OperationResult

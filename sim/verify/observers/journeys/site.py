@@ -10,11 +10,11 @@ from dataclasses import dataclass, field
 from typing import Protocol
 from urllib.parse import urlsplit
 
-from sim.backends.kubernetes import streams
-from sim.backends.kubernetes.drilled import Activity
-from sim.backends.kubernetes.probing.http_pool import HttpPool
-from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse, HttpSender
 from sim.clock import Clock
+from sim.cluster import streams
+from sim.cluster.drilled import Activity
+from sim.cluster.probing.http_pool import HttpPool
+from sim.cluster.probing.http_sender import HttpRequest, HttpResponse, HttpSender
 from sim.errors import BadInput, RigError, SimError
 from sim.manifests.discover.connections.dependencies import is_program, main_container
 from sim.manifests.discover.model import Server, Service, ServicePort, Workload

@@ -6,11 +6,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, partial
 
-from sim.backends.kubernetes.api import KubernetesApi
-from sim.backends.kubernetes.inspection.pod_status import has_ended, statuses_after_init
-from sim.backends.kubernetes.probing.own_pods import ROLE
-from sim.backends.kubernetes.resources import ENDPOINT_SLICES, PODS, SERVICES, Object, Resource, name_of, namespace_of
-from sim.backends.kubernetes.shared.consent import Consent
+from sim.cluster.api import KubernetesApi
+from sim.cluster.inspection.pod_status import has_ended, statuses_after_init
+from sim.cluster.probing.own_pods import ROLE
+from sim.cluster.resources import ENDPOINT_SLICES, PODS, SERVICES, Object, Resource, name_of, namespace_of
+from sim.cluster.shared.consent import Consent
 from sim.manifests.discover.connections.possible_addresses import PossibleAddress, is_own_ip, possible_addresses
 from sim.manifests.discover.containers import Sources, read_containers
 from sim.manifests.discover.data_signs import signs_of_a_store
@@ -18,7 +18,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.recognition import recognize
 from sim.manifests.discover.settings import Setting
 from sim.manifests.read.values import mapping
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.existing_workloads import has_injected_secrets
 from sim.verify.cluster.mesh import PROXIES
 from sim.verify.cluster.pod_sources import SourceReference, read_source, source_references

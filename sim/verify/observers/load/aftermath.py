@@ -6,8 +6,8 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from sim.history import Outcome
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.application_load import AfterLoad, ContainerUse, Restart
 from sim.verify.events.symptoms import OOM_KILLED, Kind

@@ -8,15 +8,15 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import pairwise
 
-from sim.backends.containers.host_facts import HostLoad
-from sim.backends.containers.on_host.resources import Pressure
-from sim.backends.kubernetes.inspection.pod_status import container_statuses
-from sim.backends.kubernetes.nodes.pods import ControlGroup, read_pressures
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.inspection.pod_status import container_statuses
+from sim.cluster.nodes.pods import ControlGroup, read_pressures
+from sim.cluster.resources import Object
+from sim.engine.host_facts import HostLoad
+from sim.engine.on_host.resources import Pressure
 from sim.errors import SimError
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.discovered.container import Container
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_access import login_to
 from sim.verify.events.application_load import ContainerUse

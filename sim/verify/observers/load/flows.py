@@ -11,18 +11,18 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from http import HTTPStatus
 
-from sim.backends.kubernetes.probing.http_pool import HttpPool
-from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse
-from sim.backends.kubernetes.resources import PODS
+from sim.cluster.probing.http_pool import HttpPool
+from sim.cluster.probing.http_sender import HttpRequest, HttpResponse
+from sim.cluster.resources import PODS
 from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.connections.ingress_routes import https_hosts, ingress_routes
 from sim.manifests.discover.model import Service, ServicePort, Workload
+from sim.support.object_id import ObjectId
 from sim.support.settings.load_settings import MAX_RATE_PER_S
 from sim.support.settings.objectives import Objective
 from sim.support.wording import listed
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import Backend
 from sim.verify.events.common import TURNED_AWAY

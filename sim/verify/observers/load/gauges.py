@@ -8,8 +8,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
-from sim.backends.containers.on_host.resources import Holdings
-from sim.backends.containers.on_host.runtimes import JAVA
+from sim.engine.on_host.resources import Holdings
+from sim.engine.on_host.runtimes import JAVA
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload

@@ -10,10 +10,10 @@ from contextlib import closing
 from dataclasses import dataclass, field, replace
 from itertools import chain
 
-from sim.actions.load.direct import DirectLoad
-from sim.actions.load.open_loop import Segment
-from sim.actions.load.samples import Interval, LoadReport
 from sim.checks.statistics.histogram import Latencies
+from sim.load.direct import DirectLoad
+from sim.load.open_loop import Segment
+from sim.load.samples import Interval, LoadReport
 from sim.manifests.discover.model import Workload
 from sim.verify.checks.load.stages import has_held, rounded
 from sim.verify.cluster.deployed import Deployed

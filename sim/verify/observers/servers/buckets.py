@@ -7,8 +7,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
 
-from sim.backends.effects import Effect
-from sim.backends.kubernetes.shared.consent import Consent
+from sim.cluster.shared.consent import Consent
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.manifests.discover.inventory import Inventory
@@ -17,6 +16,7 @@ from sim.servers.discovered.container import Container
 from sim.servers.discovered.store import Section
 from sim.servers.object_store.client import S3Server
 from sim.servers.object_store.ledger import s3_server
+from sim.stacks.effects import Effect
 from sim.support.wording import listed
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of

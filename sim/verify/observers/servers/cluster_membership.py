@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
 
-from sim.backends.kubernetes.resources import Object, name_of
+from sim.cluster.resources import Object, name_of
 from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.manifests.discover.model import Server

@@ -6,15 +6,15 @@ import secrets
 from collections.abc import Sequence
 from contextlib import closing, suppress
 
-from sim.actions.load.writing import Entries, put
-from sim.backends.effects import Effect
 from sim.checks import operations as ledger_ops
 from sim.errors import Refused, RigError, SimError, Unreachable
 from sim.history import Outcome
+from sim.load.writing import Entries, put
 from sim.manifests.discover.clusters import is_used_pod_by_pod
 from sim.manifests.discover.model import Server
 from sim.servers.discovered.login import Login
 from sim.servers.ledger_store import LedgerAccess, LedgerStore
+from sim.stacks.effects import Effect
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import string
 
-from sim.backends.kubernetes.shared.consent import Consent
+from sim.cluster.shared.consent import Consent
 
 
 def own_suffix(consent: Consent | None, namespace: str) -> str:

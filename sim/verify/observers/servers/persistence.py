@@ -8,10 +8,10 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from functools import partial
 
-from sim.backends.kubernetes.drilled import Activity, Work
-from sim.backends.kubernetes.inspection.pod_status import has_ended, is_ending
-from sim.backends.kubernetes.probing.file_systems import FileSystem, read_file_system
-from sim.backends.kubernetes.resources import Object, name_of, uid_of
+from sim.cluster.drilled import Activity, Work
+from sim.cluster.inspection.pod_status import has_ended, is_ending
+from sim.cluster.probing.file_systems import FileSystem, read_file_system
+from sim.cluster.resources import Object, name_of, uid_of
 from sim.errors import SimError, Unreachable
 from sim.manifests.discover.containers import Sources, read_containers
 from sim.manifests.discover.inventory import Inventory

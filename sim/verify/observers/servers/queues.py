@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from functools import partial
 from http import HTTPStatus
 
-from sim.backends.kubernetes.resources import Object
-from sim.backends.kubernetes.streams import execute
+from sim.cluster.resources import Object
+from sim.cluster.streams import execute
 from sim.errors import Refused, SimError, Unreachable
 from sim.history import Outcome
 from sim.manifests.discover.model import Server

@@ -7,9 +7,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 
-from sim.backends.effects import Effect
 from sim.history import Outcome
 from sim.manifests.discover.model import Server
+from sim.stacks.effects import Effect
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.connections import ContentsRead

@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import datetime
 from functools import partial
 
-from sim.backends.kubernetes.resources import PODS, Object, name_of, namespace_of
+from sim.cluster.resources import PODS, Object, name_of, namespace_of
 from sim.errors import Refused, RigError, Unreachable
 from sim.manifests.discover.model import Server
 from sim.servers.discovered.persistence import expecting_known_answers

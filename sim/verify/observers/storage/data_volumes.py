@@ -9,7 +9,7 @@ from posixpath import basename, dirname
 from sim.manifests.discover.model import Workload
 from sim.servers.discovered.container import Container, Mount, text_of
 from sim.servers.discovered.usage import Role
-from sim.topology.plain import at, entries
+from sim.support.plain import at, entries
 from sim.verify.events.files import DIRECTORY, DataFiles
 from sim.verify.observers.storage.file_kinds import is_transient_name, is_within, names_data
 from sim.verify.observers.storage.file_snapshots import Snapshot

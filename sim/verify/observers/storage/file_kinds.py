@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from posixpath import basename, dirname, join, splitext
 
-from sim.backends.kubernetes.inspection.written_files import Listing, WrittenFile
+from sim.cluster.inspection.written_files import Listing, WrittenFile
 from sim.servers.discovered.container import Mount
 from sim.servers.discovered.usage import Role
 from sim.verify.observers.storage.pod_files import AppContainer

@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
-from sim.backends.kubernetes.inspection.written_files import LAYER, Listing
+from sim.cluster.inspection.written_files import LAYER, Listing
 from sim.errors import RigError
 from sim.servers.discovered.usage import Location, Role
 from sim.verify.cluster.deployed import Deployed

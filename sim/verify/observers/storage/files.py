@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from posixpath import dirname
 
-from sim.backends.kubernetes.inspection.written_files import LAYER, NodeContainer
+from sim.cluster.inspection.written_files import LAYER, NodeContainer
 from sim.errors import RigError
 from sim.manifests.discover.model import Workload
 from sim.servers.discovered.usage import IdSearch, Location, Role, SearchResult

@@ -10,8 +10,8 @@ from sim.errors import RigError
 from sim.history import Observation, Outcome
 from sim.manifests.discover.model import Workload
 from sim.servers.discovered.usage import Location
+from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.topology.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.files import DIRECTORY, DataFiles, FilesCompared
 from sim.verify.events.journeys import JourneyTried

@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from posixpath import basename
 
-from sim.backends.kubernetes.inspection.pod_status import container_statuses, has_ended, is_ending
-from sim.backends.kubernetes.inspection.written_files import LAYER, Listing, NodeContainer
-from sim.backends.kubernetes.nodes.pods import container_id
-from sim.backends.kubernetes.resources import Object, name_of, uid_of
+from sim.cluster.inspection.pod_status import container_statuses, has_ended, is_ending
+from sim.cluster.inspection.written_files import LAYER, Listing, NodeContainer
+from sim.cluster.nodes.pods import container_id
+from sim.cluster.resources import Object, name_of, uid_of
 from sim.manifests.discover.containers import Sources, read_containers
 from sim.manifests.discover.model import Workload
 from sim.servers.discovered.container import Mount

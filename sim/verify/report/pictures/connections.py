@@ -6,11 +6,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from sim.backends.probing.model import Reach
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import HostReference, Workload
 from sim.result import Result, Step
+from sim.stacks.probing.model import Reach
 from sim.verdict import Status
 from sim.verify.checks.isolated.connections import ARRIVES, canary_doubt, connection_key
 from sim.verify.checks.subjects import Subjects, is_shared

@@ -10,9 +10,9 @@ from datetime import datetime, timedelta
 from sim.manifests.read.values import amount
 from sim.manifests.target.model import ZONE, Placement, Question, Target, workload_of
 from sim.manifests.target.stripping import Object
+from sim.support.object_id import ObjectId
+from sim.support.plain import at
 from sim.support.wording import counted
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at
 
 _MOST_NODES = 60
 

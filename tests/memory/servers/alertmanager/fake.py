@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sim.servers.protocols.monitoring_protocol import Delivery
+from sim.support.quantities import parse_duration_s
 from sim.topology.plan.model import ServerSpec
-from sim.topology.quantities import parse_duration_s
 from tests.memory.servers.documents import read_yaml
 from tests.memory.servers.model import Model
 from tests.memory.servers.processes import FakeProcesses

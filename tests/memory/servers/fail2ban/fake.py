@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator, Mapping
 from configparser import ConfigParser
 from dataclasses import dataclass, field, replace
 
-from sim.servers.fail2ban.plan import JAILS
+from sim.documented.servers.fail2ban.plan import JAILS
 from sim.topology.plan.model import ServerSpec
 from tests.memory.servers.model import Model
 from tests.memory.servers.processes import FakeProcesses
@@ -47,7 +47,7 @@ class _Ban:
 
 
 class FakeFail2Ban:
-    """Implements :class:`sim.servers.fail2ban.protocol.BanServer`; ``refuses`` is its packet filter."""
+    """Implements :class:`sim.documented.servers.fail2ban.protocol.BanServer`; ``refuses`` is its packet filter."""
 
     def __init__(self, spec: ServerSpec, processes: FakeProcesses) -> None:
         self.name = spec.name

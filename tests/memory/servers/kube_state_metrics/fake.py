@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.servers.planning.workloads import owned_pods
+from sim.documented.servers.planning.workloads import owned_pods
 from sim.services.alert_sink.kubernetes_objects import kubernetes_objects
 from sim.services.alert_sink.pod_state import ContainerState
 from sim.services.state_metrics import metrics_page

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from sim.documented.servers.mysql_cluster.configuration import EXPEL_TIMEOUT, MEMBER, REPLICA
+from sim.documented.servers.mysql_cluster.plan import NODE_KIND
+from sim.documented.servers.mysql_cluster.protocol import READ_ONLY
 from sim.errors import Unreachable
 from sim.history import Outcome
-from sim.servers.mysql_cluster.configuration import EXPEL_TIMEOUT, MEMBER, REPLICA
-from sim.servers.mysql_cluster.plan import NODE_KIND
-from sim.servers.mysql_cluster.protocol import READ_ONLY
 from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.topology.plan.model import ServerSpec
 from tests.memory.servers.model import Model

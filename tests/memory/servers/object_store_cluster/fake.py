@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
+from sim.documented.servers.object_store_cluster.plan import KIND, NO_PARITY
 from sim.errors import Unreachable
-from sim.servers.object_store_cluster.plan import KIND, NO_PARITY
 from sim.servers.protocol import ObjectAnswer
 from sim.topology.plan.model import ServerSpec
 from tests.memory.servers.model import Model

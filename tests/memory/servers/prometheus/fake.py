@@ -10,8 +10,8 @@ from typing import Any
 from sim.servers.exposition import samples
 from sim.servers.protocols.monitoring_protocol import Courses, ScrapeTarget
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
+from sim.support.quantities import parse_duration_s
 from sim.topology.plan.model import ServerSpec
-from sim.topology.quantities import parse_duration_s
 from tests.memory.servers.documents import read_yaml
 from tests.memory.servers.model import Model
 from tests.memory.servers.processes import FakeProcesses

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from sim.documented.servers.redis_cluster.ledger_store import WriteMode
+from sim.documented.servers.redis_cluster.plan import NODE_TIMEOUT_S
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.servers.protocols.messaging_protocol import OperationResult
-from sim.servers.redis_cluster.ledger_store import WriteMode
-from sim.servers.redis_cluster.membership import Shard, slot_of, slot_ranges
-from sim.servers.redis_cluster.plan import NODE_TIMEOUT_S
+from sim.servers.redis.membership import Shard, slot_of, slot_ranges
 from sim.support.waiting import wait_until
 from sim.topology.plan.model import ServerSpec
 from tests.memory.servers.model import Model

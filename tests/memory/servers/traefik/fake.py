@@ -7,10 +7,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from urllib.parse import urlsplit
 
-from sim.errors import Unreachable
-from sim.servers.protocols.http_protocol import SILENCE, HttpReply
-from sim.servers.protocols.ingress_protocol import Handshake, StoredCertificate
-from sim.servers.traefik.answers import (
+from sim.documented.servers.traefik.answers import (
     BREAKER,
     NO_ROUTE,
     OWN_ANSWERS,
@@ -19,6 +16,9 @@ from sim.servers.traefik.answers import (
     UNHEALTHY,
     UNREACHED,
 )
+from sim.errors import Unreachable
+from sim.servers.protocols.http_protocol import SILENCE, HttpReply
+from sim.servers.protocols.ingress_protocol import Handshake, StoredCertificate
 from sim.topology.model import Ingress
 from sim.topology.plan.model import ServerSpec
 from tests.memory.servers.model import Model

@@ -6,11 +6,11 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim.servers.acme_server.plan import VALID_S
-from sim.servers.certificate_monitor.exporter import LOOKUP_SUCCESS, WINDOW_END
+from sim.documented.servers.acme_server.plan import VALID_S
+from sim.documented.servers.certificate_monitor.exporter import LOOKUP_SUCCESS, WINDOW_END
+from sim.documented.servers.traefik.acme import ACME_SERVER
 from sim.servers.protocols.http_protocol import SILENCE, HttpReply
 from sim.servers.protocols.ingress_protocol import Handshake, IngressServer, StoredCertificate, Visitor
-from sim.servers.traefik.acme import ACME_SERVER
 from sim.topology.plan.model import Plan
 from tests.memory.servers.acme_server.fake import FakeAcmeServer
 from tests.memory.servers.processes import FakeProcesses

@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import Any
 
-from sim.servers.vault.client import ENTRIES, LOGIN, VaultServer
-from sim.servers.vault.setup import set_up
+from sim.documented.servers.vault.client import ENTRIES, LOGIN, VaultServer
+from sim.documented.servers.vault.setup import set_up
 from sim.servers.web import HttpAnswer
 from sim.topology.plan.model import ServerSpec
 from tests.memory.servers.model import Model
@@ -34,7 +34,7 @@ class InjectedBugs:
 
 @dataclass(slots=True)
 class FakeVault:
-    """Called as :data:`sim.servers.vault.client.Call`.
+    """Called as :data:`sim.documented.servers.vault.client.Call`.
 
     ``tokens``: token → its service, or the operator; ``policies``: service → the paths that it may read; ``logins``:
     service → its secret id; ``entries``: path → versions.

@@ -12,14 +12,14 @@ from click.testing import CliRunner
 from rich.console import Console
 from sim.scenarios.failover.durations import DURATIONS_S
 
-from sim.backends.server_rows import ServerRow
 from sim.cli.runs.drill import drill
 from sim.cli.runs.drill_view import DrillState, LiveView, PlainView
+from sim.documented.record import Record, ScenarioResult
+from sim.documented.report.runbook import as_html, as_markdown, runbook
 from sim.history import Observation, Outcome
-from sim.record import Record, ScenarioResult
-from sim.report.runbook import as_html, as_markdown, runbook
 from sim.report.runbook_sections import Section
 from sim.scenarios import SCENARIOS
+from sim.stacks.server_rows import ServerRow
 from sim.verdict import Fidelity, Status
 from tests.unit.samples.histories.drill_histories import HEALED_S, KILLED_S, LEADER, OTHER, failover, seen, topology
 from tests.unit.samples.program import Program

@@ -9,10 +9,10 @@ import pytest
 import yaml
 
 from sim.cli.stack.alerts import message_text, summary
-from sim.manifests.render.kustomize.monitoring import monitoring_objects
-from sim.servers.alert_sink.client import SentMessage
-from sim.servers.alert_sink.reading import to_plain_text
-from sim.servers.alertmanager.plan import SLACK_TEXT
+from sim.documented.render.kustomize.monitoring import monitoring_objects
+from sim.documented.servers.alert_sink.client import SentMessage
+from sim.documented.servers.alert_sink.reading import to_plain_text
+from sim.documented.servers.alertmanager.plan import SLACK_TEXT
 from sim.services.alert_sink import sink
 from sim.services.alert_sink.messages import Message, read_mail, read_slack
 from tests.unit.samples.topologies.plan_sample import file, packaged, plan

@@ -7,15 +7,14 @@ from unittest.mock import Mock
 import pytest
 from click.testing import CliRunner
 
-from sim.backends.containers import engine
-from sim.backends.containers.data import freshness
-from sim.backends.containers.saved import checkpoints, cluster_state, state
-from sim.backends.kubernetes import own_cluster
 from sim.cli import cluster
 from sim.cli.stack.other_project import require_only_candidate, require_own_stack
 from sim.cli.stack.reset import reset
 from sim.cli.stack.stacks import down
+from sim.cluster import own_cluster
+from sim.engine import connection as engine
 from sim.errors import BadInput
+from sim.stacks.saved import checkpoints, cluster_state, freshness, state
 
 
 @pytest.fixture(autouse=True)

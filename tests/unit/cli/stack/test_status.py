@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from sim.backends.containers.saved import active_faults
-from sim.backends.undo import ActiveFault
 from sim.cli.stack.status_view import fault_warnings
+from sim.stacks.saved import active_faults
+from sim.stacks.undo import ActiveFault
 
 
 def test_service_replaced_by_sim_dev_is_not_called_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:

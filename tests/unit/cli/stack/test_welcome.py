@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers.saved.secrets import generate
-from sim.backends.containers.saved.state import authority_file
-from sim.backends.server_rows import ServerRow
 from sim.cli.stack.welcome import Welcome, welcome
+from sim.stacks.saved.secrets import generate
+from sim.stacks.saved.state import authority_file
+from sim.stacks.server_rows import ServerRow
 from sim.topology.plan.model import Plan, ServerSpec
 from tests.unit.samples.topologies.plan_sample import plan
 

@@ -7,8 +7,8 @@ from typing import Any
 
 from sim.scenarios.failover.checks.restoring import CLUSTER, QUEUES, SERVERS
 
-from sim.checks.blast_radius import KINDS
 from sim.checks.operations import CALL, CONTROL_INVENTORY, CONTROL_WRITE, INVENTORY, REST, UNFINISHED, WRITE
+from sim.documented.checks.blast_radius import KINDS
 from sim.history import Observation, Outcome
 from tests.unit.samples.histories.drill_histories import LEADER, NODES, OTHER, publish, seen
 

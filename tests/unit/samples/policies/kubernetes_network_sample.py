@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from sim.backends.kubernetes.resources import Object
+from sim.cluster.resources import Object
 
 SUBNET = "10.200.0.0/24"
 WEB_ADDRESS = "10.96.1.1"

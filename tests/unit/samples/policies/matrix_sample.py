@@ -11,14 +11,14 @@ from collections import defaultdict
 from pathlib import Path
 
 from sim.checks.operations import COUNTERS, EDGES
+from sim.documented.servers.planning.pods import build_plan
 from sim.history import Observation, Outcome
+from sim.policies.table import expected_table
+from sim.policies.verdict import ConnectionResult
 from sim.report.charts.isolation import access_results, summary
 from sim.report.charts.isolation_matrix import isolation_matrix
-from sim.servers.planning.pods import build_plan
 from sim.topology.load import load_topology
 from sim.topology.plan.cluster import cluster_of
-from sim.topology.policy.table import expected_table
-from sim.topology.policy.verdict import ConnectionResult
 from tests.memory.images import fake_images
 
 SCENARIO = "isolation/edges"

@@ -8,8 +8,8 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
+from sim.manifests.policies.loading import Manifests
 from sim.manifests.read.policies import load_manifests
-from sim.topology.policy.loading import Manifests
 
 Manifest = dict[str, Any]
 

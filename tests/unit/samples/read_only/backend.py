@@ -6,10 +6,18 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from pathlib import Path
 
-from sim.backends.capabilities import Capability
-from sim.backends.control import PARTS, without
-from sim.backends.interface import NO_CLUSTER, Backend, FoundStack, NewStack, ShowStartup, StackRequest, StackSummary
-from sim.backends.stack_under_test import StackUnderTest
+from sim.documented.backends.interface import (
+    NO_CLUSTER,
+    Backend,
+    FoundStack,
+    NewStack,
+    ShowStartup,
+    StackRequest,
+    StackSummary,
+)
+from sim.documented.backends.stack_under_test import StackUnderTest
+from sim.stacks.capabilities import Capability
+from sim.stacks.control import PARTS, without
 from sim.support.wording import Say
 from sim.topology.load import TopologyFile
 from sim.topology.model import Topology

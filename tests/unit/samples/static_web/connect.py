@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from sim.servers.connector import Connector
-from sim.servers.live import Live
+from sim.documented.servers.connector import Connector
+from sim.documented.servers.live import Live
 from sim.servers.web import http_get
 from sim.topology.plan.model import ServerSpec
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.servers.kind import MIB, HttpReadiness, Kind
+from sim.documented.servers.kind import MIB, HttpReadiness, Kind
 from tests.unit.samples.static_web.plan import KIND, plan_static_web
 
 STATIC_WEB = Kind(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.topology.plan.draft import Draft, pod_name
+from sim.documented.topology.plan.draft import Draft, pod_name
 from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
 from sim.topology.plan.pod_labels import own_labels
 

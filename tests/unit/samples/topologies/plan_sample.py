@@ -7,10 +7,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from sim.servers.planning.pods import COMPONENTS, build_plan
+from sim.documented.servers.planning.pods import COMPONENTS, build_plan
+from sim.documented.topology.plan.draft import Draft
 from sim.topology.load import load_topology
 from sim.topology.model import EnvironmentName, Topology
-from sim.topology.plan.draft import Draft
 from sim.topology.plan.model import Limits, Plan, ServerKind, ServerSpec
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity

@@ -2,22 +2,22 @@
 
 from __future__ import annotations
 
-from sim.actions.faults.table import budgets
-from sim.checks.capacity import scaling
-from sim.checks.capacity.calibration import default_calibration
-from sim.checks.capacity.forecast import Platform
-from sim.checks.capacity.stations import deployments
-from sim.manifests.render.compose import render_compose
-from sim.manifests.render.contract_page import render_contract
-from sim.manifests.render.documented import documented_images
-from sim.record import ContradictionRow
-from sim.report.charts.platform_diagram import platform_diagram
+from sim.documented.capacity import scaling
+from sim.documented.capacity.calibration import default_calibration
+from sim.documented.capacity.forecast import Platform
+from sim.documented.capacity.stations import deployments
+from sim.documented.record import ContradictionRow
+from sim.documented.render.compose import render_compose
+from sim.documented.render.contract_page import render_contract
+from sim.documented.render.documented import documented_images
+from sim.documented.report.charts.platform_diagram import platform_diagram
+from sim.documented.servers.planning.pods import build_plan
+from sim.documented.topology.promises import given_up
+from sim.faults.table import budgets
 from sim.scenario import Evidence
 from sim.scenarios import scenarios_for
-from sim.servers.planning.pods import build_plan
 from sim.topology.model import Topology
 from sim.topology.plan.zones import zones
-from sim.topology.promises import given_up
 from tests.memory.images import fake_images
 from tests.unit.samples.report_sample import sample_record
 from tests.unit.samples.topologies.plan_sample import SUBNET, images

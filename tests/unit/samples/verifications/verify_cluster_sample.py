@@ -8,13 +8,13 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim.backends.effects import Effect, Stopped
-from sim.backends.kubernetes.api import Answer
-from sim.backends.kubernetes.cache import Store
-from sim.backends.kubernetes.drilled import ON_EXISTING_WORKLOADS, ON_OWN_CLUSTER, Capabilities, Provided
-from sim.backends.kubernetes.resources import PODS, Resource
-from sim.backends.kubernetes.shared.consent import Consent
+from sim.cluster.api import Answer
+from sim.cluster.cache import Store
+from sim.cluster.drilled import ON_EXISTING_WORKLOADS, ON_OWN_CLUSTER, Capabilities, Provided
+from sim.cluster.resources import PODS, Resource
+from sim.cluster.shared.consent import Consent
 from sim.history import History
+from sim.stacks.effects import Effect, Stopped
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.view import CONTROLLERS, View

@@ -10,7 +10,7 @@ from sim.checks.outages import INJECT
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.result import Place, Result
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.events import operations as ops
 
 Object = dict[str, Any]

@@ -7,7 +7,7 @@ from pathlib import Path
 import yaml
 
 from sim.manifests.discover.inventory import Inventory, discover
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 SHOP = """\
 apiVersion: v1

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from sim.checks.blast_radius import KINDS
 from sim.checks.operations import CALL
+from sim.documented.checks.blast_radius import KINDS
 from sim.history import Observation, Outcome
 from tests.unit.samples.histories.drill_histories import seen
 

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 from sim.scenarios.failover.checks.restoring import CLUSTER, QUEUES, SERVERS, check_restored
 
-from sim.checks.blast_radius import BlastLimits, dependent_services, judge_blast_radius
 from sim.checks.operations import CALL, REST
+from sim.documented.checks.blast_radius import BlastLimits, dependent_services, judge_blast_radius
 from sim.history import Observation, Outcome
 from sim.verdict import Status, failed, passed, unknown
 from tests.unit.samples.histories.drill_histories import evidence, seen, topology, without, without_sales

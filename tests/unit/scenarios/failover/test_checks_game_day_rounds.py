@@ -8,8 +8,8 @@ import pytest
 from sim.scenarios.failover.checks.game_day_rounds import judge_any_game, judge_round
 from sim.scenarios.failover.game_days.game_day_clusters import CLUSTER_KINDS
 
+from sim.documented.run.selection import lasting, needed_kinds
 from sim.history import Observation, Outcome
-from sim.run.selection import lasting, needed_kinds
 from sim.scenarios import SCENARIOS
 from sim.verdict import Status
 from tests.unit.samples.histories.drill_histories import evidence, seen

@@ -9,16 +9,16 @@ import pymysql
 import pytest
 from sim.scenarios.recovery.checks import mysql_cluster as checks
 
-from sim.backends.preparing import available_kinds
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
+from sim.documented.backends.preparing import available_kinds
+from sim.documented.run.selection import applicable
+from sim.documented.servers.mysql_cluster.client import MySqlCluster
+from sim.documented.servers.planning.pods import build_plan
 from sim.errors import BadInput, RigError
 from sim.history import Observation, Outcome
-from sim.run.selection import applicable
 from sim.scenarios import SCENARIOS
 from sim.servers.endpoint import Endpoint
-from sim.servers.mysql_cluster.client import MySqlCluster
-from sim.servers.planning.pods import build_plan
 from sim.services.contract.problem import Problem
 from sim.services.framework.settings import DatabaseSettings
 from sim.services.framework.sql.database import Database

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from sim.documented.servers.planning.pods import build_plan
 from sim.errors import Refused, RigError, Unreachable
 from sim.history import Outcome
-from sim.servers.planning.pods import build_plan
 from sim.servers.protocols.messaging_protocol import BrokerCluster
 from sim.topology.load import load_topology
 from tests.memory.images import fake_images

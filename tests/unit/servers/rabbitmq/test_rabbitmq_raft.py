@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 
 from sim.clock import SystemClock
+from sim.documented.servers.rabbitmq.client import RabbitCluster
 from sim.errors import Refused, Unreachable
 from sim.servers.endpoint import Endpoint
 from sim.servers.protocols.messaging_protocol import RaftLog
 from sim.servers.rabbitmq.administration import management
 from sim.servers.rabbitmq.administration.raft import read_quorum_status, read_raft_log
-from sim.servers.rabbitmq.client import RabbitCluster
 from sim.servers.rabbitmq.messaging.amqp import AmqpLogin
 from sim.servers.web import HttpAnswer
 

@@ -7,12 +7,15 @@ from dataclasses import replace
 import pytest
 
 from sim.clock import SteppedClock
+from sim.documented.servers.planning.connections import stack_variables
+from sim.documented.servers.redis_cluster.ledger_store import WriteMode
+from sim.documented.servers.redis_cluster.plan import KIND
 from sim.history import Outcome
+from sim.policies.objects import Protocol
+from sim.policies.verdict import oracle_of
 from sim.scenarios import SCENARIOS
-from sim.servers.planning.connections import stack_variables
 from sim.servers.protocols.messaging_protocol import OperationResult
-from sim.servers.redis_cluster.ledger_store import WriteMode
-from sim.servers.redis_cluster.membership import (
+from sim.servers.redis.membership import (
     Command,
     NodeReport,
     joining_commands,
@@ -21,13 +24,10 @@ from sim.servers.redis_cluster.membership import (
     shards_of,
     slot_of,
 )
-from sim.servers.redis_cluster.plan import KIND
 from sim.topology.model import Topology
 from sim.topology.names import cache_of
 from sim.topology.plan.cluster import cluster_of
 from sim.topology.plan.zones import zones
-from sim.topology.policy.objects import Protocol
-from sim.topology.policy.verdict import oracle_of
 from tests.unit.samples.topologies.plan_sample import file, packaged, plan
 
 _ADDRESSES = {name: f"192.0.2.{number}" for number, name in enumerate("abcd", 1)}

@@ -10,7 +10,7 @@ import msgspec
 import pytest
 from openapi_spec_validator import OpenAPIV31SpecValidator
 
-from sim.actions.seeding.generate import generate
+from sim.documented.seeding.generate import generate
 from sim.services.catalogue import SERVICE_MODULES
 from sim.services.contract.route import INTERNAL, PUBLIC, SIGNED_IN, Route
 from sim.services.contract.shop import Sku

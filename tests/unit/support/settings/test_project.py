@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.containers import inventory
-from sim.backends.containers.saved import state
 from sim.errors import BadInput
+from sim.stacks import inventory
+from sim.stacks.saved import state
 from sim.support.settings.project import Project, default_stack, find_project
 from tests.unit.samples.own_programs import EXAMPLE
 from tests.unit.samples.program import Program

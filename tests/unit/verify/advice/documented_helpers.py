@@ -10,9 +10,9 @@ from typing import Any
 
 from sim.cli.documented_manifests import kustomize_files
 from sim.manifests.discover.inventory import Inventory, discover
+from sim.manifests.policies.manifests import read_policy
 from sim.manifests.read.manifest_set import ManifestSet
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.manifests import read_policy
+from sim.support.object_id import ObjectId
 from sim.verify.sources import read_rendered
 
 Objects = dict[ObjectId, Any]

@@ -10,10 +10,10 @@ import pytest
 
 from sim.cli.documented_manifests import kustomize_files
 from sim.manifests.discover.inventory import discover
+from sim.manifests.policies.manifests import read_policy
 from sim.result import Result, Severity
+from sim.support.object_id import ObjectId
 from sim.topology.load import load_topology
-from sim.topology.object_id import ObjectId
-from sim.topology.policy.manifests import read_policy
 from sim.verdict import Status
 from sim.verify.checks.against import compare_results
 from sim.verify.checks.documented.differences import differences

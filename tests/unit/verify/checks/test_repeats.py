@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from sim.actions.faults.table import DRILL_FAULTS, kind_of
 from sim.facts import Facts
+from sim.faults.table import DRILL_FAULTS, kind_of
 from sim.result import Rule, Severity, Step
 from sim.verify.checks.judge import Evidence
 from sim.verify.checks.repeats import DRILLS_OF, repeats_in

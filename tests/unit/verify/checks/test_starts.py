@@ -8,8 +8,8 @@ from typing import Any
 import click
 import pytest
 
-from sim.backends.kubernetes.drilled import STAND_IN, Provided
 from sim.clock import SystemClock
+from sim.cluster.drilled import STAND_IN, Provided
 from sim.history import History, Outcome
 from sim.support.redaction import GATE
 from sim.verdict import Fidelity, Status

@@ -9,13 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.kubernetes.manifests import identity
+from sim.cluster.manifests import identity
 from sim.manifests.discover.inventory import discover
 from sim.manifests.target.model import Answer, Placement, Question, Shortfall, Target
 from sim.manifests.target.reading import read_target
 from sim.result import NOWHERE, Result
+from sim.support.object_id import ObjectId
 from sim.support.settings.target_settings import TargetSettings
-from sim.topology.object_id import ObjectId
 from sim.verdict import Status
 from sim.verify.checks.accepted.target.applied import Applied
 from sim.verify.checks.accepted.target.changes import change_results, rejection_results

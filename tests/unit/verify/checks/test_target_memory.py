@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from sim.manifests.target.model import Target
+from sim.support.object_id import ObjectId
 from sim.support.settings.target_settings import NodePool
-from sim.topology.object_id import ObjectId
 from sim.verify.checks.accepted.target.applied import Applied
 from sim.verify.checks.accepted.target.memory import memory_results
 from tests.unit.samples.audit_mistakes import workload

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from sim.backends.kubernetes.drilled import ON_ANY_NODES
+from sim.cluster.drilled import ON_ANY_NODES
 from sim.errors import Refused
 from sim.history import Observation
 from sim.manifests.discover.volumes import node_bound_volume
@@ -190,7 +190,7 @@ def test_only_a_group_that_the_server_has_is_built_in(kind: str, version: str, o
     def refuse(_applier: object, _wanted: object) -> None:
         raise Refused("refused", "404", evidence=f"no matches for kind {kind}")
 
-    monkeypatch.setattr("sim.backends.kubernetes.applying.Applier.create", refuse)
+    monkeypatch.setattr("sim.cluster.applying.Applier.create", refuse)
     found = made(kind, "it", version)
     platform = Sample().run(found)
     Manifests(platform, {known(found): found}, built_in_groups={"networking.k8s.io"}).apply([known(found)])

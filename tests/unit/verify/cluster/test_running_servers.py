@@ -7,7 +7,7 @@ from fnmatch import fnmatch
 
 import pytest
 
-from sim.backends.kubernetes.processes import ContainerState, PodContainer
+from sim.cluster.processes import ContainerState, PodContainer
 from sim.manifests.discover.observed import with_sources
 from sim.servers.discovered.container import Value, text_of
 from sim.servers.discovered.inspection import Process

@@ -7,8 +7,8 @@ from dataclasses import replace
 
 import pytest
 
-from sim.backends.containers.host_facts import HostLoad
-from sim.backends.kubernetes.inspection.machine_share import Footprint
+from sim.cluster.inspection.machine_share import Footprint
+from sim.engine.host_facts import HostLoad
 from sim.support.shard_choice import ShardChoice
 from sim.verify.drills.copy_count import CoreWatch, copies_that_fit, copies_with_work
 from sim.verify.drills.drill import Target

@@ -9,7 +9,7 @@ from unittest.mock import MagicMock, Mock
 
 import pytest
 
-from sim.backends.kubernetes.resources import PODS
+from sim.cluster.resources import PODS
 from sim.errors import RigError
 from sim.result import Step
 from sim.verify.checks.judge import Evidence, judge_step

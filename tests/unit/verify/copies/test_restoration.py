@@ -6,7 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from sim.actions.load.pacing import Progress
+from sim.load.pacing import Progress
 from sim.verify.drills.loads import Loads
 from sim.verify.drills.restoration import Restoration
 from tests.unit.samples.verifications.verify_cluster_sample import Sample

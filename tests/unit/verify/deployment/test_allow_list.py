@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.kubernetes.ephemeral import egress
-from sim.backends.kubernetes.operators.rabbitmq_objects import rabbitmq_objects
 from sim.cli.documented_manifests import kustomize_files
+from sim.cluster.ephemeral import egress
+from sim.cluster.operators.rabbitmq_objects import rabbitmq_objects
 from sim.manifests.discover.inventory import discover
 from sim.manifests.read.paths import read_paths
 from sim.servers.rabbitmq.cluster_operator import LEGACY_PROBE

@@ -7,8 +7,8 @@ import json
 
 import pytest
 
-from sim.backends.kubernetes.drilled import STAND_IN
-from sim.backends.kubernetes.ephemeral import egress
+from sim.cluster.drilled import STAND_IN
+from sim.cluster.ephemeral import egress
 from sim.errors import RigError
 from sim.verify.checks.doubts.on_foreign_nodes import doubt_about_api_server
 from sim.verify.cluster.deployed import _may_be_the_cluster

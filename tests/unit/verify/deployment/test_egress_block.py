@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.kubernetes.ephemeral.cluster import ephemeral_cluster
-from sim.backends.kubernetes.ephemeral.egress import CHECK
-from sim.backends.kubernetes.ephemeral.site import Site
-from sim.backends.kubernetes.probing.in_pod.egress import SECOND_INTERFACE_EXIT_CODE, Interface, outward_interfaces
-from sim.backends.kubernetes.resources import NETWORK_POLICIES, PODS, Object
-from sim.backends.kubernetes.shared.limits import Limits
+from sim.cluster.ephemeral.cluster import ephemeral_cluster
+from sim.cluster.ephemeral.egress import CHECK
+from sim.cluster.ephemeral.site import Site
+from sim.cluster.probing.in_pod.egress import SECOND_INTERFACE_EXIT_CODE, Interface, outward_interfaces
+from sim.cluster.resources import NETWORK_POLICIES, PODS, Object
+from sim.cluster.shared.limits import Limits
 from sim.errors import RigError
 from sim.verify.deployment.egress_block import block_egress, require_one_interface, start_listener
 from tests.unit.samples.api_server_stub import Request

@@ -7,9 +7,9 @@ from types import SimpleNamespace
 import pytest
 from docker.errors import NotFound
 
-from sim.backends.images.registry import Registries
-from sim.backends.kubernetes import documented_images
-from sim.backends.kubernetes.drilled import Provided
+from sim.cluster import documented_images
+from sim.cluster.drilled import Provided
+from sim.engine.images.registry import Registries
 from sim.verdict import Fidelity
 from sim.verify.deployment.image_supply import _failure, _ImageFetcher, _Obtained
 from sim.verify.images import ImageOptions

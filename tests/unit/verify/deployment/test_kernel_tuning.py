@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.backends.kubernetes.drilled import STAND_IN, Provided
+from sim.cluster.drilled import STAND_IN, Provided
 from sim.verdict import Fidelity
 from sim.verify.deployment.adaptations import Supply, adapt
 from tests.unit.samples.verifications.verify_live_sample import Object, deployment, inventory_of, known

@@ -8,8 +8,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from sim.backends.images.lock import load_lock
-from sim.backends.kubernetes.drilled import Provided
+from sim.cluster.drilled import Provided
+from sim.engine.images.lock import load_lock
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.clusters import clusters_of, writers_to

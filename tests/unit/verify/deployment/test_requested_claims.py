@@ -10,13 +10,13 @@ import pytest
 import yaml
 from click.testing import CliRunner, Result
 
-from sim.backends.kubernetes.ephemeral import preflight
-from sim.backends.kubernetes.ephemeral.site import Site
-from sim.backends.kubernetes.ephemeral.storage import STORAGE_CLASSES, require_new_volumes
-from sim.backends.kubernetes.nodes.system_objects import DRIVER
-from sim.backends.kubernetes.resources import BETA_CLASS, VOLUMES
-from sim.backends.kubernetes.shared.limits import Limits
 from sim.cli.verify.command import verify_manifests
+from sim.cluster.ephemeral import preflight
+from sim.cluster.ephemeral.site import Site
+from sim.cluster.ephemeral.storage import STORAGE_CLASSES, require_new_volumes
+from sim.cluster.nodes.system_objects import DRIVER
+from sim.cluster.resources import BETA_CLASS, VOLUMES
+from sim.cluster.shared.limits import Limits
 from sim.errors import BadInput
 from sim.verify.context import RunState
 from sim.verify.deployment.cluster_source import drilled_cluster

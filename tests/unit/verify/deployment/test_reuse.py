@@ -10,8 +10,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from sim.backends.kubernetes.applying import Applier
-from sim.backends.kubernetes.resources import (
+from sim.clock import SteppedClock
+from sim.cluster.applying import Applier
+from sim.cluster.resources import (
     CLAIMS,
     CONFIG_MAPS,
     NAMESPACES,
@@ -22,9 +23,8 @@ from sim.backends.kubernetes.resources import (
     name_of,
     uid_of,
 )
-from sim.clock import SteppedClock
 from sim.errors import Refused
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.deployment.reuse import Earlier
 from tests.unit.samples.stored_cluster import StoredCluster, stored_cluster
 from tests.unit.samples.verifications.verify_live_sample import known, made

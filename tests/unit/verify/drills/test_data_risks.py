@@ -6,16 +6,16 @@ from dataclasses import replace
 
 import pytest
 
-from sim.backends.effects import Stopped
-from sim.backends.kubernetes.drilled import Activity
-from sim.backends.kubernetes.probing.file_systems import FileSystem
-from sim.backends.kubernetes.shared.cluster import Remit
-from sim.backends.kubernetes.shared.limits import Limits
+from sim.cluster.drilled import Activity
+from sim.cluster.probing.file_systems import FileSystem
+from sim.cluster.shared.cluster import Remit
+from sim.cluster.shared.limits import Limits
 from sim.errors import Refused, RigError, Unreachable
 from sim.result import Step
 from sim.servers.discovered.container import Container
 from sim.servers.discovered.persistence import Persistence, Risk
 from sim.servers.redis import ledger
+from sim.stacks.effects import Stopped
 from sim.support.redaction import GATE
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.drills.plan import plan, with_evidence

@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
-from sim.backends.effects import Stopped
-from sim.backends.kubernetes.inspection.health import HEALTHY, PROGRESSING, health_of
-from sim.backends.kubernetes.resources import DEPLOYMENTS, EVENTS, NODES, PODS, STATEFUL_SETS
+from sim.cluster.inspection.health import HEALTHY, PROGRESSING, health_of
+from sim.cluster.resources import DEPLOYMENTS, EVENTS, NODES, PODS, STATEFUL_SETS
 from sim.errors import Refused, RigError, Unreachable
 from sim.history import Outcome
 from sim.servers.object_store.ledger_store import ObjectLedgerStore
 from sim.servers.protocol import ObjectAnswer
+from sim.stacks.effects import Stopped
 from sim.verify.cluster.deployed import WITHHELD, Deployed
 from sim.verify.deployment.service_ports import try_services
 from sim.verify.drills import ledgers as ledger_keeping

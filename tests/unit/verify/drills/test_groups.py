@@ -7,8 +7,8 @@ from dataclasses import replace
 
 import pytest
 
-from sim.backends.containers.host_facts import HostLoad
-from sim.backends.kubernetes.resources import PODS
+from sim.cluster.resources import PODS
+from sim.engine.host_facts import HostLoad
 from sim.history import Outcome
 from sim.verify.cluster.shared_nodes import NodeUse, SharedNodes
 from sim.verify.deployment.placement import fits_on_any_node

@@ -6,11 +6,11 @@ from dataclasses import asdict, replace
 
 import pytest
 
-from sim.backends.effects import Effect
-from sim.backends.kubernetes.resources import PODS
-from sim.backends.kubernetes.shared.cluster import Remit
-from sim.backends.kubernetes.shared.limits import Limits
+from sim.cluster.resources import PODS
+from sim.cluster.shared.cluster import Remit
+from sim.cluster.shared.limits import Limits
 from sim.result import Result, Step
+from sim.stacks.effects import Effect
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.drills.drill import Drill
 from sim.verify.drills.plan import Planned, allowed_drills, plan, turns_of

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from sim.backends.kubernetes.drilled import Activity, Provided
-from sim.backends.kubernetes.resources import NODES, PODS
+from sim.cluster.drilled import Activity, Provided
+from sim.cluster.resources import NODES, PODS
 from sim.manifests.discover.connections.dependencies import awaited_servers
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.deployment.readiness_delays import shorten_delays

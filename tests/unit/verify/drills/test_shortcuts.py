@@ -6,10 +6,10 @@ from contextlib import nullcontext
 
 import pytest
 
-from sim.actions.load.pacing import Progress
-from sim.backends.kubernetes.resources import PODS
+from sim.cluster.resources import PODS
 from sim.errors import Unreachable
 from sim.history import Outcome
+from sim.load.pacing import Progress
 from sim.support.waiting import poll
 from sim.verdict import Status
 from sim.verify.checks.survives.clients.cascades import judge_cascades

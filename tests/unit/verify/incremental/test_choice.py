@@ -12,7 +12,7 @@ import pytest
 from sim.manifests.read.objects import GENERATED
 from sim.not_checked import NotChecked
 from sim.result import Result, Step
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.checks.fast import SLOW_SERVER
 from sim.verify.checks.isolated.connections import AS_WRITTEN
 from sim.verify.checks.starts.workloads import NOT_STARTED

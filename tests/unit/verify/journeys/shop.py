@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from sim.backends.kubernetes.probing.http_sender import HttpResponse
+from sim.cluster.probing.http_sender import HttpResponse
 from sim.errors import SimError
 from sim.history import History, Outcome
 from sim.result import Result

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.kubernetes.probing.http_sender import HttpResponse
+from sim.cluster.probing.http_sender import HttpResponse
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.servers.discovered.usage import Backlog

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.backends.kubernetes.probing.http_sender import HttpResponse
+from sim.cluster.probing.http_sender import HttpResponse
 from sim.errors import BadInput
 from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.observers.journeys.answers import Acknowledgement, Answer

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from sim.backends.kubernetes.api import FORBIDDEN
-from sim.backends.kubernetes.resources import CONFIG_MAPS, ENDPOINT_SLICES, SECRETS, SERVICES, Resource
+from sim.cluster.api import FORBIDDEN
+from sim.cluster.resources import CONFIG_MAPS, ENDPOINT_SLICES, SECRETS, SERVICES, Resource
 from sim.errors import Refused
 from sim.support.settings.journeys import Journey, Request
 from sim.verify.observers.journeys.path import path_of

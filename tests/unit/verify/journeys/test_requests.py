@@ -13,9 +13,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse, HttpSender
-from sim.backends.kubernetes.probing.in_pod import relay
 from sim.clock import SystemClock
+from sim.cluster.probing.http_sender import HttpRequest, HttpResponse, HttpSender
+from sim.cluster.probing.in_pod import relay
 from sim.history import Outcome
 from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.observers.journeys.answers import Acknowledgement, Answer

@@ -2,7 +2,7 @@
 
 from sim.history import Observation
 from sim.manifests.discover.inventory import discover
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 from sim.verify.events.application_load import ContainerUse, Stage
 from tests.docker.programs.client_manifests import mysql, web
 

@@ -8,9 +8,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from sim.backends.kubernetes.probing.http_pool import HttpPool
-from sim.backends.kubernetes.probing.http_sender import HttpRequest, HttpResponse
 from sim.clock import SystemClock
+from sim.cluster.probing.http_pool import HttpPool
+from sim.cluster.probing.http_sender import HttpRequest, HttpResponse
 from sim.errors import RigError
 from sim.servers.endpoint import Endpoint
 from sim.support.waiting import poll

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from sim.backends.kubernetes.probing.http_clients import HttpAnswer, HttpClient
-from sim.backends.kubernetes.resources import EVENTS, PODS
+from sim.cluster.probing.http_clients import HttpAnswer, HttpClient
+from sim.cluster.resources import EVENTS, PODS
 from sim.history import Outcome, only
 from sim.verify.drills.drill import Attempt
 from sim.verify.drills.faults import cold_start, hang, outage

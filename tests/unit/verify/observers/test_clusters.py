@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from sim.backends.kubernetes.resources import PODS, STATEFUL_SETS
-from sim.backends.kubernetes.shared.consent import LABEL, NEVER
+from sim.cluster.resources import PODS, STATEFUL_SETS
+from sim.cluster.shared.consent import LABEL, NEVER
 from sim.history import Outcome, only
 from sim.manifests.discover.clusters import clusters_of
 from sim.servers.discovered.clustering import MonitorState

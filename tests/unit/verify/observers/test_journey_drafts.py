@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from sim.backends.kubernetes.probing.http_sender import HttpResponse
+from sim.cluster.probing.http_sender import HttpResponse
 from sim.services.catalogue import SERVICE_MODULES
 from sim.services.gateway.openapi import document
 from sim.services.gateway.published import published_routes

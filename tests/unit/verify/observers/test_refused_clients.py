@@ -8,7 +8,7 @@ from datetime import date
 import pytest
 
 from sim.acceptance import parse_acceptances
-from sim.backends.kubernetes.resources import PODS
+from sim.cluster.resources import PODS
 from sim.history import Outcome
 from sim.result import Result
 from sim.servers.discovered.usage_access import Rejection, Rejections, Session

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from sim.backends.kubernetes.resources import PODS
+from sim.cluster.resources import PODS
 from sim.history import only
 from sim.servers.discovered.usage_access import Rejection, Rejections, Session, Waits
 from sim.servers.redis import ledger

@@ -7,7 +7,7 @@ from unittest.mock import MagicMock, Mock
 
 import pytest
 
-from sim.backends.kubernetes.resources import PODS
+from sim.cluster.resources import PODS
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.verify.drills.drill import Attempt, Target

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.backends.kubernetes.resources import EVENTS, JOBS, PODS
+from sim.cluster.resources import EVENTS, JOBS, PODS
 from sim.result import Step
 from sim.support.contention import Contention, Period
 from sim.verify.checks.contention import doubt_of

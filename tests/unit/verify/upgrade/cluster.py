@@ -14,24 +14,15 @@ from types import SimpleNamespace
 
 import pytest
 
-from sim.actions.load.pacing import Progress
-from sim.actions.load.writing import put
-from sim.backends.kubernetes.api import NOT_FOUND, Answer
-from sim.backends.kubernetes.drilled import Provided
-from sim.backends.kubernetes.inspection.health import holds_updates_back
-from sim.backends.kubernetes.probing.http_clients import HttpAnswer
-from sim.backends.kubernetes.resources import (
-    CONFIG_MAPS,
-    NAMESPACES,
-    NETWORK_POLICIES,
-    PODS,
-    SECRETS,
-    SERVICES,
-    Resource,
-    name_of,
-)
+from sim.cluster.api import NOT_FOUND, Answer
+from sim.cluster.drilled import Provided
+from sim.cluster.inspection.health import holds_updates_back
+from sim.cluster.probing.http_clients import HttpAnswer
+from sim.cluster.resources import CONFIG_MAPS, NAMESPACES, NETWORK_POLICIES, PODS, SECRETS, SERVICES, Resource, name_of
 from sim.errors import Refused, Unreachable
 from sim.history import Outcome
+from sim.load.pacing import Progress
+from sim.load.writing import put
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result, Step, StepRun
 from sim.servers.discovered.login import Login

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.backends.kubernetes.resources import name_of
+from sim.cluster.resources import name_of
 from sim.verify.events.upgrade import UpgradeBegan
 from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, outcomes, service
 from tests.unit.verify.upgrade.cluster import UNAVAILABLE, database, with_spec

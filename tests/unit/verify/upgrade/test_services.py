@@ -6,8 +6,8 @@ from contextlib import nullcontext
 
 import pytest
 
-from sim.backends.kubernetes.resources import ENDPOINT_SLICES, PODS
 from sim.clock import SystemClock
+from sim.cluster.resources import ENDPOINT_SLICES, PODS
 from sim.support.waiting import poll
 from sim.verify.events.upgrade import UpgradeBegan
 from sim.verify.upgrade import services

@@ -13,7 +13,7 @@ from sim.manifests.read.objects import Objects
 from sim.manifests.target.stripping import in_target
 from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule
-from sim.topology.object_id import ObjectId
+from sim.support.object_id import ObjectId
 
 
 @dataclass(frozen=True)

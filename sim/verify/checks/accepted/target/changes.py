@@ -13,13 +13,13 @@ from sim.manifests.read.objects import Objects
 from sim.manifests.target.model import Placement, Target, hpa_bounds
 from sim.manifests.target.reading import is_canary
 from sim.manifests.target.stripping import DEFAULT_CLASS
+from sim.manifests.workloads import WORKLOADS
 from sim.not_checked import NotChecked
 from sim.result import Result, Rule, Severity
+from sim.support.marked_yaml import Plain
+from sim.support.object_id import ObjectId
+from sim.support.plain import at, entries
 from sim.support.wording import counted, listed, plural
-from sim.topology.marked_yaml import Plain
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at, entries
-from sim.topology.policy.workloads import WORKLOADS
 from sim.verify.checks.accepted.target import rules
 from sim.verify.checks.accepted.target.applied import Applied, not_checked
 

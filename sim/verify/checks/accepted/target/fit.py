@@ -9,9 +9,9 @@ from sim.facts import Facts
 from sim.manifests.target.model import Answer, Placement, Question, Shortfall, Target, workload_of
 from sim.not_checked import NotChecked
 from sim.result import Result, Severity
+from sim.support.object_id import ObjectId
+from sim.support.plain import at, entries, mapping
 from sim.support.wording import counted, listed
-from sim.topology.object_id import ObjectId
-from sim.topology.plain import at, entries, mapping
 from sim.verify.checks.accepted.target import rules
 from sim.verify.checks.accepted.target.applied import Applied, not_checked
 

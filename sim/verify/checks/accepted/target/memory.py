@@ -12,9 +12,9 @@ from sim.manifests.target.model import Target, workload_of
 from sim.manifests.target.stripping import in_target
 from sim.not_checked import NotChecked
 from sim.result import Result
+from sim.support.marked_yaml import Plain
+from sim.support.plain import at, entries
 from sim.support.wording import counted
-from sim.topology.marked_yaml import Plain
-from sim.topology.plain import at, entries
 from sim.verify.checks.accepted.target.applied import Applied, not_checked
 from sim.verify.checks.accepted.target.rules import MAX_OVERCOMMIT, OVERCOMMITTED
 

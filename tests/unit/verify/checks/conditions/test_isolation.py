@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from sim.backends.probing.model import Reach
 from sim.history import Outcome
+from sim.stacks.probing.model import Reach
 from sim.verify.checks.isolated.buckets import judge_buckets
 from sim.verify.checks.isolated.connections import judge_isolated
 from sim.verify.checks.isolated.host_names import judge_needs

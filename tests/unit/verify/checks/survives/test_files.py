@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.backends.kubernetes.inspection.written_files import Listing
+from sim.cluster.inspection.written_files import Listing
 from sim.servers.discovered.usage import Location, Role
 from sim.verify.checks.predicted.upgrade import upgrade_results
 from sim.verify.checks.survives.data.files import judge_files

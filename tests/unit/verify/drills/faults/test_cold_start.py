@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from sim.backends.kubernetes.resources import JOBS, PODS, Resource
+from sim.cluster.resources import JOBS, PODS, Resource
 from sim.verify.checks.survives.cold_start import judge_cold_start
 from sim.verify.drills.drill import Attempt
 from sim.verify.drills.faults import cold_start

@@ -7,10 +7,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from sim.backends.power_loss import NoDiskError
 from sim.clock import SystemClock
 from sim.errors import RigError, Unreachable
 from sim.servers.ledger_store import Fullness
+from sim.stacks.power_loss import NoDiskError
 from sim.verify.drills.drill import Attempt, Target
 from sim.verify.drills.faults import memory, power_loss
 from tests.unit.samples.stores_sample import on_pvc, server_of

@@ -1,1 +1,0 @@
-"""What is done to a running stack: faults, load, seed data, backups, and collecting evidence on failed requests."""

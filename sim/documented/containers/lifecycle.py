@@ -1,0 +1,172 @@
+"""Starts a new stack of real servers for a ``with`` block, and removes or keeps it afterwards."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import random
+import secrets as token
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+from sim.documented.containers.balancer import start_balancer, wait_for_balancer
+from sim.documented.containers.pod.pods import PodEngine
+from sim.documented.containers.stack import DocumentedStack, pod_settings
+from sim.documented.containers.startup import Progress, Starter
+from sim.engine.network.subnets import choose_subnet
+from sim.engine.tunnel.route import open_route
+from sim.errors import BadInput, RigError, SimError, Unreachable
+from sim.stacks.owning import watched_ownership
+from sim.stacks.saved import cluster_state, freshness, secrets, state
+from sim.stacks.saved.state import StackState
+from sim.stacks.sweeping import sweep
+from sim.stacks.watchdog import WatchdogHandle
+from sim.support.hints import for_stack
+from sim.support.waiting import poll
+from sim.topology.plan.model import Plan
+
+if TYPE_CHECKING:
+    import docker
+
+_SUBNET_ATTEMPTS = 3
+_RECORDING_DEADLINE_S = 60.0
+
+
+@dataclass(frozen=True, slots=True)
+class StackSpec:
+    """What to start. ``plan_on`` creates the plan for a chosen subnet; ``topology`` is the topology file's text.
+
+    A restored stack brings its ``secrets``, and puts its data in place ``before_start``. A stack that the user's
+    programs connect to has a ``load_balancer`` for RabbitMQ.
+    """
+
+    name: str
+    topology: str
+    plan_on: Callable[[str], Plan]
+    enforce_limits: bool = True
+    enforce_policies: bool = True
+    secrets: Mapping[str, str] | None = None
+    before_start: Callable[[DocumentedStack], None] | None = None
+    load_balancer: bool = False
+
+    def configuration(self, plan: Plan) -> str:
+        """A hash that is equal for two specs that would start the same stack. ``plan`` is this spec's on any subnet."""
+        images = [server.image.digest for server in plan.servers]
+        policies = repr(plan.policies) if self.enforce_policies else ""
+        if plan.audit_policies:
+            policies = f"audited: {policies}"
+        names = [s.name for s in plan.servers]
+        seed = json.dumps([self.topology, plan.environment, names, images, self.enforce_limits, policies])
+        return hashlib.sha256(seed.encode()).hexdigest()[:16]
+
+
+@contextmanager
+def start_stack(
+    client: docker.DockerClient, spec: StackSpec, progress: Progress, *, keep_on_failure: bool = False
+) -> Iterator[DocumentedStack]:
+    """Start a stack; on leaving the block, remove it unless ``stack.keep`` was set.
+
+    If startup fails, the partial stack is removed, or kept for inspection with ``keep_on_failure``. If this process
+    dies, the watchdog removes it.
+    """
+    stack_id = spec.name or token.token_hex(4)
+    if stack_id in state.remembered():
+        raise BadInput(f"Stack {stack_id!r} exists.", next_step=f"sim down --stack {stack_id}, or another name")
+    cluster_state.require_no_cluster(stack_id)
+    with watched_ownership(client, stack_id) as watchdog:
+        stack: DocumentedStack | None = None
+        try:
+            stack = _create(client, spec, stack_id)
+            if spec.before_start is not None:
+                spec.before_start(stack)
+            with _with_usable_hint(stack_id, kept=keep_on_failure):
+                _start_servers(stack, progress)
+            yield stack
+        except BaseException:
+            if stack is not None and keep_on_failure:
+                stack.keep = True
+            raise
+        finally:
+            _keep_or_remove(client, stack_id, watchdog, keep=stack is not None and stack.keep)
+
+
+@contextmanager
+def _with_usable_hint(stack_id: str, *, kept: bool) -> Iterator[None]:
+    """A command that looks into the stack needs its name, and fails once the stack is removed."""
+    try:
+        yield
+    except SimError as error:
+        named = for_stack(error.next_step, stack_id)
+        gone = named != error.next_step and not kept
+        error.next_step = (
+            "again with --keep-on-failure (for a run: --keep on-failure), to look inside" if gone else named
+        )
+        raise
+
+
+def _create(client: docker.DockerClient, spec: StackSpec, stack_id: str) -> DocumentedStack:
+    """Create plan, secrets and pod network. Retries with another subnet when a second stack took the same one."""
+    for attempt in range(1, _SUBNET_ATTEMPTS + 1):
+        plan = spec.plan_on(choose_subnet(client, random.SystemRandom()))
+        plan = replace(plan, source_address=open_route(client).source_address)  # a snapshot has another engine's
+        saved = StackState(
+            id=stack_id,
+            created_at=datetime.now(UTC).isoformat(timespec="seconds"),
+            kept=False,
+            ready=False,
+            configuration=spec.configuration(plan),
+            topology=spec.topology,
+            plan=plan,
+            secrets=spec.secrets or secrets.stack_secrets(plan),
+            enforce_limits=spec.enforce_limits,
+            enforce_policies=spec.enforce_policies,
+        )
+        state.save(saved)
+        state.save_authority(saved)
+        try:
+            PodEngine(client, plan, pod_settings(saved)).create_network()
+        except RigError:
+            if attempt == _SUBNET_ATTEMPTS:
+                raise
+            continue
+        if spec.load_balancer:
+            saved = replace(saved, plan=start_balancer(client, stack_id, plan))
+            state.save(saved)
+        return DocumentedStack(saved, PodEngine(client, saved.plan, pod_settings(saved)))
+    raise AssertionError("unreachable: the last attempt returns or raises")
+
+
+def _start_servers(stack: DocumentedStack, progress: Progress) -> None:
+    cores = stack.machine().cpus
+    starter = Starter(stack.engine, stack.clock, stack.probe, stack.set_up, progress, stack.engine.cancel, cores)
+    spans = starter.start_all(stack.plan)
+    stack.engine.write_pod_names()
+    stack.wait_for_cluster()
+    wait_for_balancer(stack.id, stack.saved.plan, stack.clock)
+    record_baseline(stack)
+    stack.saved = replace(stack.saved, spans=spans, ready=True)
+    state.save(stack.saved)
+
+
+def record_baseline(stack: DocumentedStack, baseline: str = "") -> None:
+    """Record what the servers hold now as the state that a reset restores."""
+    # On a busy machine one read can time out although its server is ready.
+    contents = poll(
+        stack.record_contents,
+        stack.clock,
+        deadline_s=_RECORDING_DEADLINE_S,
+        retry=Unreachable,
+    )
+    freshness.save(stack.id, contents, baseline)
+
+
+def _keep_or_remove(client: docker.DockerClient, stack_id: str, watchdog: WatchdogHandle, *, keep: bool) -> None:
+    """Remove or keep the stack, then release the watchdog. If this is interrupted, the watchdog takes over."""
+    if keep:
+        state.mark(stack_id, kept=True)
+    else:
+        sweep(client, stack_id)
+    watchdog.release()

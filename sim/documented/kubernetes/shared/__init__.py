@@ -1,0 +1,1 @@
+"""``sim run --context``: the documented platform in a cluster of the user's."""

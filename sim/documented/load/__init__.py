@@ -1,0 +1,1 @@
+"""Simulated shoppers, and writers for the documented servers."""

@@ -1,0 +1,1 @@
+"""Writes a plan as a Compose project, a Kustomize tree, or Prometheus' configuration."""

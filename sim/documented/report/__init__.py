@@ -1,0 +1,1 @@
+"""The reports of ``sim run``, ``sim drill``, ``sim compare`` and ``sim checklist``."""

@@ -1,0 +1,19 @@
+"""Alertmanager: what planning needs to know."""
+
+from __future__ import annotations
+
+from sim.documented.servers.alertmanager.plan import plan_alertmanagers
+from sim.documented.servers.kind import MIB, HttpReadiness, Kind
+
+ALERTMANAGER = Kind(
+    name="alertmanager",
+    package=__package__,
+    plan=plan_alertmanagers,
+    has_documented_settings=True,
+    image="alertmanager",
+    memory_bytes=32 * MIB,
+    readiness=HttpReadiness("http", "/-/ready"),
+    console=("alertmanager", "http"),
+    workload="StatefulSet",
+    on_kubernetes="overlay",
+)

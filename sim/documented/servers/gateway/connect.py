@@ -1,0 +1,16 @@
+"""The client of one gateway pod."""
+
+from __future__ import annotations
+
+from sim.documented.servers.connector import Connector
+from sim.documented.servers.gateway.client import GatewayClient
+from sim.documented.servers.live import Live
+from sim.documented.servers.service.readiness import health_probe
+from sim.topology.plan.model import ServerSpec
+
+
+def client(stack: Connector, server: ServerSpec) -> GatewayClient:
+    return GatewayClient(server.name, stack.port(server, "http"), stack.published)
+
+
+LIVE = Live(probe=health_probe, client=client, keeps_client=True)

@@ -1,0 +1,35 @@
+"""The clients of one Redis server."""
+
+from __future__ import annotations
+
+from sim.documented.servers.connector import Connector
+from sim.documented.servers.live import Live
+from sim.documented.servers.log_agent.configuration import STREAM
+from sim.documented.servers.log_agent.plan import KIND as LOG_AGENT
+from sim.documented.servers.redis.access import RedisAccess
+from sim.documented.servers.redis.data import CachePart
+from sim.documented.servers.redis.readiness import login_probe
+from sim.documented.servers.redis.rotation import RedisRotator
+from sim.documented.servers.redis.settings import RedisSettings
+from sim.servers.redis.client import RedisServer
+from sim.topology.plan.model import ServerSpec
+
+
+def client(stack: Connector, server: ServerSpec) -> RedisServer:
+    return RedisServer(
+        server.name,
+        stack.port(server, "redis"),
+        password=stack.secret(server, "password_secret"),
+        kept_prefix=STREAM if stack.plan.of_kind(LOG_AGENT) else "",
+    )
+
+
+def access(stack: Connector, server: ServerSpec) -> RedisAccess:
+    return RedisAccess(server.name, stack.port(server, "redis"), password=stack.secret(server, "password_secret"))
+
+
+def settings(stack: Connector, server: ServerSpec) -> RedisSettings:
+    return RedisSettings(access(stack, server).administer)
+
+
+LIVE = Live(probe=login_probe, client=client, access=access, settings=settings, data=CachePart, rotator=RedisRotator)

@@ -1,0 +1,1 @@
+"""What follows from a topology: its promises, budgets and accounts."""

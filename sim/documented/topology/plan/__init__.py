@@ -1,0 +1,1 @@
+"""The parts of a plan that all kinds of server share: accounts, policies and replicas."""

@@ -1,0 +1,1 @@
+"""The container engine: its client, images and builds, its host, the tunnel to it, and the doctor's checks."""

@@ -1,0 +1,1 @@
+"""Subnets and ports on loopback."""

@@ -1,0 +1,1 @@
+"""Faults that prove their effect and heal themselves: ``sim docs faults``."""

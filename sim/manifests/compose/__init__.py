@@ -1,0 +1,1 @@
+"""Reads a Compose file: its services, and how their images are built."""

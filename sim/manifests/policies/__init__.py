@@ -1,0 +1,1 @@
+"""Reads NetworkPolicies, and the pods and namespaces that they select, from manifests."""

@@ -1,0 +1,1 @@
+"""What NetworkPolicies allow, and the nftables rules that enforce it."""

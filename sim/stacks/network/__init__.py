@@ -1,0 +1,1 @@
+"""Enters the network namespaces of a stack's pods, to enforce and probe policies."""

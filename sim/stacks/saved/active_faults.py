@@ -1,0 +1,111 @@
+"""Stores the active faults of a stack in its folder, so that another process can heal them."""
+
+from __future__ import annotations
+
+import json
+import os
+import threading
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from pydantic import TypeAdapter, ValidationError
+
+from sim.errors import RigError, SimError
+from sim.stacks.saved import state
+from sim.stacks.undo import ActiveFault, UndoControl, apply_all
+
+DEV = "dev"
+"""The fault that stands for a service which ``sim dev`` has replaced."""
+_FAULTS = TypeAdapter(tuple[ActiveFault, ...])
+_FILE = "faults.json"
+# Timed faults begin and end on several threads of one process. Between processes, the stack's lock protects the file.
+_lock = threading.Lock()
+
+
+def load(stack_id: str, root: Path | None = None) -> tuple[ActiveFault, ...]:
+    """The active faults, oldest first. Raises RigError when the file cannot be read."""
+    path = state.folder(stack_id, root) / _FILE
+    try:
+        return _FAULTS.validate_json(path.read_bytes())
+    except FileNotFoundError:
+        return ()
+    except (ValidationError, json.JSONDecodeError, OSError) as error:
+        raise RigError(
+            f"The active faults of stack {stack_id} cannot be read.",
+            evidence=str(error)[:300],
+            next_step=f"sim down --stack {stack_id}, then sim up",
+        ) from error
+
+
+def record(stack_id: str, made: ActiveFault) -> None:
+    with _lock:
+        _write(stack_id, (*load(stack_id), made))
+
+
+def clear(stack_id: str, kept: ActiveFault) -> None:
+    with _lock:
+        _write(
+            stack_id, tuple(p for p in load(stack_id) if (p.undo_steps, p.began_at) != (kept.undo_steps, kept.began_at))
+        )
+
+
+def disown(stack_id: str, faults: Sequence[ActiveFault]) -> None:
+    """Make orphans of these faults, so that they are healed even if they were injected by hand."""
+    with _lock:
+        _write(stack_id, [replace(fault, by_hand=False) if fault in faults else fault for fault in load(stack_id)])
+
+
+def _write(stack_id: str, faults: Sequence[ActiveFault]) -> None:
+    place = state.folder(stack_id)
+    if not faults:
+        (place / _FILE).unlink(missing_ok=True)
+        return
+    place.mkdir(parents=True, exist_ok=True, mode=0o700)
+    draft = place / f"{_FILE}.new"
+    descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+    with os.fdopen(descriptor, "wb") as file:
+        file.write(_FAULTS.dump_json(tuple(faults), by_alias=True))
+    draft.replace(place / _FILE)
+
+
+def heal(
+    stack_id: str,
+    control: UndoControl,
+    which: Callable[[ActiveFault], bool],
+    wait_ready: Callable[[str], object] = lambda _: None,
+) -> tuple[ActiveFault, ...]:
+    """Apply the undo steps of the selected faults, newest first, and remove each healed fault from the file.
+
+    Returns the healed faults. ``wait_ready`` is called for each server that an undo step may have started. An error
+    does not stop the rest; the first one is raised at the end.
+    """
+    mended: list[ActiveFault] = []
+    first: SimError | None = None
+    for one in reversed([p for p in load(stack_id) if which(p)]):
+        try:
+            apply_all(one.undo_steps, control)
+            for server in dict.fromkeys(r.server for r in one.undo_steps if r.verb in {"start", "image", "unpause"}):
+                wait_ready(server)
+        except SimError as error:
+            first = first or error
+        else:
+            clear(stack_id, one)
+            mended.append(one)
+    if first is not None:
+        raise first
+    return tuple(mended)
+
+
+def is_replaced(stack_id: str, pod: str) -> bool:
+    """Whether a program of ``sim dev`` stands in for it."""
+    return any(replaces(pod, fault) for fault in load(stack_id))
+
+
+def replaces(pod: str, fault: ActiveFault) -> bool:
+    return fault.fault == DEV and pod in fault.targets
+
+
+def is_orphaned(fault: ActiveFault) -> bool:
+    """True for a fault that was not injected by hand: the process that injected it died before healing it."""
+    return not fault.by_hand

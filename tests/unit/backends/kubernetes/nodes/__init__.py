@@ -1,1 +1,0 @@
-"""The nodes' files, images and registry."""

@@ -1,1 +1,0 @@
-"""A cluster of the user's: consent, the gate and the Lease."""

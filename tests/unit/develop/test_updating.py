@@ -1,0 +1,97 @@
+"""What an update keeps of a stack, and which pods it replaces."""
+
+from copy import deepcopy
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from sim.cli.stack.shell import split_command
+from sim.clock import SteppedClock
+from sim.develop import control
+from sim.develop.generated_values import load_generated, settle_values
+from sim.errors import RigError
+from sim.manifests.read.encrypted import generated_password
+from sim.servers.discovered.login import Credentials, Login
+from sim.servers.endpoint import Endpoint
+from sim.servers.postgresql import developing, ledger
+from sim.stacks.saved import state
+from sim.support.generated import GENERATED_VALUES
+from sim.verify.deployment.reuse import Earlier, mark_inputs
+from sim.verify.supplied.authority import authority_certificate, issue, java_trust_store
+from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, known, made
+
+
+@pytest.fixture
+def update(tmp_path, monkeypatch):
+    """Returns what a new process applies for a Secret that sim supplies."""
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    state.folder("kept").mkdir(parents=True)
+    own, applied = dict(GENERATED_VALUES), {}
+
+    def run(host, *, loads=True):
+        GENERATED_VALUES.clear()
+        GENERATED_VALUES.update(load_generated("kept") if loads else {})
+        values = {"ca": authority_certificate(), "p12": java_trust_store(), "key": issue("db").key}
+        secret = made("Secret", "db", stringData=values | {"url": f"{generated_password()}@{host}"})
+        platform = SimpleNamespace(cluster=Mock(), applied={known(secret): secret})
+        context = SimpleNamespace(units=[SimpleNamespace(inventory=inventory_of())])
+        settle_values(context, Earlier(platform, state.folder("kept") / "applied.json", applied), dict)
+        applied[str(known(secret))] = secret
+        return secret["stringData"]
+
+    yield run
+    GENERATED_VALUES.clear()
+    GENERATED_VALUES.update(own)
+
+
+def test_a_stack_keeps_its_authority_and_password_through_an_edit(update):
+    first = update("one")
+    assert update("two") == first | {"url": first["url"].replace("@one", "@two")}
+
+
+def test_a_run_with_other_generated_values_leaves_those_of_the_stack(update):
+    first = update("one")
+    assert update("one", loads=False) == first == update("one")
+
+
+@pytest.mark.parametrize(("edit", "is_replaced"), [({"own": "2"}, True), ({"other": "2"}, False)])
+def test_a_pod_is_replaced_for_the_keys_that_it_reads(edit, is_replaced):
+    web = deployment("web", "web:1")
+    reference = {"name": "A", "valueFrom": {"secretKeyRef": {"name": "shared", "key": "own"}}}
+    web["spec"]["template"]["spec"]["containers"][0]["env"] = [reference]
+
+    def marked(changes):
+        secret = made("Secret", "shared", stringData={"own": "1", "other": "1"} | changes)
+        adapted = SimpleNamespace(objects={known(web): deepcopy(web), known(secret): secret}, provided={known(web): {}})
+        mark_inputs(adapted, inventory_of(web).workloads, Earlier(Mock(), Mock(), {}))
+        return adapted.objects[known(web)]
+
+    assert (marked({}) != marked(edit)) is is_replaced
+
+
+@pytest.mark.parametrize(
+    ("words", "program"),
+    [(("--", "python", "-V"), ("python",)), (("-c", "ls"), ()), (("--", "-e", "SELECT 1"), ()), (("GET", "--"), ())],
+)
+def test_only_a_word_after_the_dashes_is_a_program(words, program):
+    assert split_command(words) == (program, words[2:] if program else words)
+
+
+def test_a_signal_may_fail_only_for_a_container_that_has_ended(monkeypatch):
+    monkeypatch.setattr(control, "_EXIT_S", 0.0)
+    engine = Mock(**{"state.return_value.state": "running", "_main.return_value": ({}, {})})
+    nodes = Mock(**{"signal.side_effect": RigError("No such process"), "group.return_value.pid.side_effect": [0, 7]})
+    engine.configure_mock(_nodes=nodes)
+    control.WorkloadControl.stop(engine, "web")
+    with pytest.raises(RigError):
+        control.WorkloadControl.stop(engine, "web")
+
+
+def test_a_reset_waits_longer_for_postgresql_than_a_measurement(monkeypatch):
+    connect = Mock(**{"return_value.run.return_value": []})
+    monkeypatch.setattr(ledger, "Connection", connect)
+    login = Login("db", lambda: Endpoint("127.0.0.1", 1), Credentials(), SteppedClock())
+    developing.DEVELOPING.data.release(Mock(**{"client.login": login}), ())
+    ledger.LEDGER.open(login, "measured").inventory()
+    assert [call.kwargs["timeout"] for call in connect.call_args_list] == [120, 5]
