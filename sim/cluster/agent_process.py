@@ -5,13 +5,18 @@ from __future__ import annotations
 import subprocess
 import sys
 import threading
+from contextlib import suppress
 from pathlib import Path
+
+import psutil
 
 from sim.cluster.cluster import Cluster
 from sim.engine.output.log_excerpt import log_excerpt
 from sim.errors import RigError
 from sim.stacks.saved import cluster_state
 from sim.support.pipes import child_environment
+
+_MODULE = "sim.cluster.agent"
 
 
 def agent_log(cluster: Cluster) -> Path:
@@ -30,7 +35,7 @@ def spawn_agent(cluster: Cluster) -> subprocess.Popen[bytes]:
     """
     with agent_log(cluster).open("ab") as log:
         process = subprocess.Popen(
-            [sys.executable, "-m", "sim.cluster.agent", cluster.id],
+            [sys.executable, "-m", _MODULE, cluster.id],
             stdin=subprocess.DEVNULL,
             stdout=log,
             stderr=log,
@@ -40,6 +45,15 @@ def spawn_agent(cluster: Cluster) -> subprocess.Popen[bytes]:
         )
     threading.Thread(target=process.wait, name="agent's exit", daemon=True).start()  # leaves no zombie
     return process
+
+
+def stop_agent_of_earlier_release(cluster: Cluster) -> None:
+    """That of 0.7.0 would look for the image lock and the recipes in folders that the upgrade has removed."""
+    if (pid := cluster_state.agent_pid(cluster.id)) is None:
+        return
+    with suppress(psutil.Error):  # it has just ended, or this process cannot see it
+        if _MODULE not in psutil.Process(pid).cmdline():
+            cluster_state.stop_agent(cluster.id)
 
 
 def agent_unready(cluster: Cluster) -> str | None:

@@ -14,7 +14,7 @@ from docker.errors import DockerException, NotFound
 from requests.exceptions import RequestException
 
 from sim.clock import SystemClock
-from sim.cluster.agent_process import agent_unready, require_not_exited, spawn_agent
+from sim.cluster.agent_process import agent_unready, require_not_exited, spawn_agent, stop_agent_of_earlier_release
 from sim.cluster.api import KubernetesApi
 from sim.cluster.cluster import DEFAULT_ID, Cluster, load_cluster, save_cluster
 from sim.cluster.control_plane.certificates import write_credentials
@@ -125,6 +125,7 @@ def resume_cluster(client: docker.DockerClient, running: RunningCluster, progres
         if not running.cluster.node_image:
             running.cluster = migrate(client, running.cluster, progress)
             running.api = KubernetesApi(running.cluster.context)
+        stop_agent_of_earlier_release(running.cluster)
         states = {**program_states(client, running.cluster), **Nodes(client, running.cluster).states()}
         missing = [name for name, found in states.items() if found == "missing"]
         if missing:

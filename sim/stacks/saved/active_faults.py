@@ -19,6 +19,8 @@ DEV = "dev"
 """The fault that stands for a service which ``sim dev`` has replaced."""
 _FAULTS = TypeAdapter(tuple[ActiveFault, ...])
 _FILE = "faults.json"
+_MOVED_SINCE_0_7 = (b'"sim.backends.containers.on_host.closing"', b'"sim.engine.on_host.closing"')
+"""The step that ends a silence names the program that closes its connections."""
 # Timed faults begin and end on several threads of one process. Between processes, the stack's lock protects the file.
 _lock = threading.Lock()
 
@@ -27,7 +29,7 @@ def load(stack_id: str, root: Path | None = None) -> tuple[ActiveFault, ...]:
     """The active faults, oldest first. Raises RigError when the file cannot be read."""
     path = state.folder(stack_id, root) / _FILE
     try:
-        return _FAULTS.validate_json(path.read_bytes())
+        return _FAULTS.validate_json(path.read_bytes().replace(*_MOVED_SINCE_0_7))
     except FileNotFoundError:
         return ()
     except (ValidationError, json.JSONDecodeError, OSError) as error:

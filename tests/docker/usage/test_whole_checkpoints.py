@@ -19,7 +19,7 @@ from sim.cluster.nodes.copies import NodeCopies
 from sim.develop.opening import open_manifests
 from sim.develop.snapshot import save_snapshot
 from sim.engine.connection import connect
-from sim.stacks.saved import checkpoints
+from sim.stacks.saved import checkpoints, cluster_state
 from sim.support.waiting import poll
 from tests.docker.kept import SIM, removed_afterwards
 from tests.docker.programs.client_manifests import _object, _served
@@ -222,6 +222,20 @@ def test_what_the_last_release_has_stored_opens_whole(release, tmp_path_factory)
     with _stack("last-release-test-2", tmp_path_factory.mktemp("colleague")):
         sim("snapshot", "restore", own / "all.sim")
         assert data() == before
+
+
+def test_the_agent_of_the_last_release_is_replaced_once(release, tmp_path):
+    name = "last-agent-test"
+    with _stack(name, tmp_path, _cache(), release):
+        sim("shell", "cache", "SET", "mine", "1")
+        agents = [cluster_state.agent_pid(name)]
+        for _ in range(2):
+            sim("up")
+            agents.append(cluster_state.agent_pid(name))
+
+        assert None not in agents
+        assert agents[0] != agents[1] == agents[2]
+        assert sim("shell", "cache", "GET", "mine").strip() == "1"
 
 
 def _has_recorded(stack):

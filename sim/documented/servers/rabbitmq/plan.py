@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping
-from pathlib import Path
+from importlib.resources import files
 from typing import Any
 
 from sim.documented.servers.rabbitmq.declared_queues import declared_queues
@@ -140,7 +140,7 @@ def _has_old_boot(draft: Draft) -> bool:
 
 
 def _preload_script() -> str:
-    return (Path(__file__).with_name("official") / "preload.erl").read_text()
+    return (files("sim.servers.rabbitmq") / "official" / "preload.erl").read_text()
 
 
 def _moved(ports: Mapping[str, tuple[int, int]]) -> dict[str, str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
@@ -51,6 +52,14 @@ def test_file_of_the_first_release_is_read_and_its_format_kept() -> None:
     file.unlink()
     active_faults.record("s", _PAUSED)
     assert file.read_text() == released
+
+
+@pytest.mark.parametrize("package", ["sim.backends.containers", "sim.engine"])
+def test_a_silence_is_ended_by_todays_program_whichever_release_began_it(package: str) -> None:
+    step = UndoStep("network", "web", ("python3", "-S", "-m", f"{package}.on_host.closing", "dst 10.0.0.1"))
+    active_faults.record("s", ActiveFault("silence", ("web",), (step,), "2027-01-01T00:00:00+00:00"))
+    (fault,) = active_faults.load("s")
+    assert find_spec(fault.undo_steps[0].argv[3])
 
 
 def test_only_faults_of_a_dead_process_are_healed_automatically() -> None:
