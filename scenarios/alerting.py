@@ -24,7 +24,7 @@ def nothing(_context: ScenarioContext, _phase: str) -> None:
 
 
 @dataclass(frozen=True, slots=True)
-class Cause:
+class AlertCause:
     """``trouble`` triggers ``alert`` while its block runs, and yields whether the fault took effect.
 
     ``meanwhile`` is called about once a second with the phase while the test waits for a state of the alert.
@@ -41,7 +41,7 @@ class Cause:
     inactive_s: float = 120.0
 
 
-def see_alerts(context: ScenarioContext, *causes: Cause) -> None:
+def see_alerts(context: ScenarioContext, *causes: AlertCause) -> None:
     """Record each alert's state before, during and after the faults, and which channels were notified.
 
     The faults begin in this order, last until every alert fires, and are healed in reverse.
@@ -75,7 +75,7 @@ def is_unevaluated(prometheus: MetricsServer, alert: str) -> bool:
     return prometheus.rules().get(alert, {}).get("health") == "unknown"
 
 
-def _record_states(context: ScenarioContext, phase: str, wanted: str, deadlines_s: Mapping[Cause, float]) -> None:
+def _record_states(context: ScenarioContext, phase: str, wanted: str, deadlines_s: Mapping[AlertCause, float]) -> None:
     """Record each alert's state on every Prometheus, as soon as it is the expected one or at its deadline."""
     began_s = context.clock.now_s()
     waiting = {(cause, spec.name): "" for cause in deadlines_s for spec in context.plan.of_kind("prometheus")}
@@ -102,7 +102,7 @@ def _record_states(context: ScenarioContext, phase: str, wanted: str, deadlines_
             context.clock.sleep_s(_POLL_S)
 
 
-def _state(context: ScenarioContext, cause: Cause, prometheus: str, before: str) -> tuple[str, str]:
+def _state(context: ScenarioContext, cause: AlertCause, prometheus: str, before: str) -> tuple[str, str]:
     """The alert's state, and an empty message; without an answer the state ``before``, and the error."""
     try:
         server = context.servers.prometheus(prometheus)
@@ -115,7 +115,7 @@ def _state(context: ScenarioContext, cause: Cause, prometheus: str, before: str)
     return (FIRING if FIRING in states else next(iter(states), INACTIVE)), ""
 
 
-def _record_channels(context: ScenarioContext, cause: Cause, status: str, before: int) -> None:
+def _record_channels(context: ScenarioContext, cause: AlertCause, status: str, before: int) -> None:
     """Record the channels notified since then, once all documented ones were notified or at the deadline."""
     sink = context.servers.alert_sink()
     severity = next(r.severity for r in context.topology.monitoring.prometheus.rules if r.name == cause.alert)
@@ -137,12 +137,12 @@ def _record_channels(context: ScenarioContext, cause: Cause, status: str, before
     )
     detail = {"alert": cause.alert, "status": status}
     if isinstance(found, SimError):
-        context.record(ops.TOLD, sink.name, Outcome.INDETERMINATE, channels=[], message=found.what, **detail)
+        context.record(ops.NOTIFICATION, sink.name, Outcome.INDETERMINATE, channels=[], message=found.what, **detail)
     else:
-        context.record(ops.TOLD, sink.name, Outcome.OK, channels=sorted(found), message="", **detail)
+        context.record(ops.NOTIFICATION, sink.name, Outcome.OK, channels=sorted(found), message="", **detail)
 
 
-def _record_notifications(context: ScenarioContext, cause: Cause, before: int) -> None:
+def _record_notifications(context: ScenarioContext, cause: AlertCause, before: int) -> None:
     """Record every notification so far that the alert fires."""
     sink = context.servers.alert_sink()
     try:

@@ -86,7 +86,7 @@ class Details(TypedDict, total=False):
 
     aspect: str
     place: Place
-    mend: str
+    fix: str
     severity: Severity
     origin: Origin
     fidelity: Fidelity
@@ -102,7 +102,7 @@ class Details(TypedDict, total=False):
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """``title`` says what is wrong when it fails, ``promise`` what holds when it passes, ``mend`` what to change.
+    """``title`` says what is wrong when it fails, ``promise`` what holds when it passes, ``fix`` what to change.
 
     ``finds`` says exactly when it fails, and ``reason`` why that matters in production: ``sim docs RULE`` prints both.
     A rule without ``can_fail`` only measures, or says that something is not known.
@@ -112,14 +112,14 @@ class Rule:
     step: Step
     severity: Severity
     title: str
-    mend: str = ""
+    fix: str = ""
     promise: str = ""
     reason: str = ""
     finds: str = ""
     can_fail: bool = True
 
     def failed(self, subject: object, message: str, *evidence: str, **details: Unpack[Details]) -> Result:
-        return self._result(Status.FAIL, subject, message, evidence, {"mend": self.mend, **details})
+        return self._result(Status.FAIL, subject, message, evidence, {"fix": self.fix, **details})
 
     def passed(self, subject: object, message: str, *evidence: str, **details: Unpack[Details]) -> Result:
         return self._result(Status.PASS, subject, message, evidence, details)
@@ -147,7 +147,7 @@ class Result:
     ``carried_from``: with ``--since``, the earlier run that has measured it.
     ``same_as``: the workload of the same shape that was drilled in its subject's place.
     ``shortage``: what something outside the run took from it, where that has left a time undecided.
-    ``facts``: what it is about. ``message``, ``evidence`` and ``mend`` are for people, and no code parses them.
+    ``facts``: what it is about. ``message``, ``evidence`` and ``fix`` are for people, and no code parses them.
     """
 
     rule: Rule
@@ -157,7 +157,7 @@ class Result:
     evidence: tuple[str, ...] = ()
     aspect: str = ""
     place: Place = NOWHERE
-    mend: str = ""
+    fix: str = ""
     severity: Severity = Severity.ERROR
     origin: Origin = Origin.MANIFESTS
     fidelity: Fidelity = Fidelity.DOCUMENTED
@@ -212,7 +212,7 @@ def unfinished(step: Step) -> Rule:
         finds="The step ended early: the cluster did not start, a limit or Ctrl-C stopped the run, or sim raised an "
         "error. The result is UNKNOWN, and its message gives the reason.",
         reason="The remaining checks of the step did not run, so the absence of findings proves nothing.",
-        mend="Run sim doctor if the engine or the cluster failed; with --context, raise --time-limit if it expired.",
+        fix="Run sim doctor if the engine or the cluster failed; with --context, raise --time-limit if it expired.",
         can_fail=False,
     )
 

@@ -20,7 +20,7 @@ from sim.services.alert_sink.memory import USED
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
 from sim.topology.plan.model import ServerSpec
 
-from ..alerting import Cause
+from ..alerting import AlertCause
 from ..failover.broker.broker_drills import wait
 from ..failover.serving import serves
 
@@ -127,8 +127,8 @@ def _low_memory_limit(context: ScenarioContext) -> Iterator[bool]:
         context.record(ops.MEMORY, server, outcome, used_bytes=used_bytes, limit_bytes=state.memory_limit_bytes)
 
 
-BACKLOG = Cause("RabbitMQBacklog", _backlog, fires_s=480.0, clears_s=120.0)
-MEMORY = Cause("HighMemoryUsage", _low_memory_limit, fires_s=480.0, clears_s=120.0, metric=USED)
+BACKLOG = AlertCause("RabbitMQBacklog", _backlog, fires_s=480.0, clears_s=120.0)
+MEMORY = AlertCause("HighMemoryUsage", _low_memory_limit, fires_s=480.0, clears_s=120.0, metric=USED)
 # An earlier drill that killed a server three times keeps this one firing for 15 minutes.
-CRASH_LOOP = Cause("CrashLoop", _crash_loop, fires_s=60.0, clears_s=None, inactive_s=960.0)
-SLOW_ANSWERS = Cause("SlowApiResponse", _slow_broker, fires_s=720.0, clears_s=420.0, meanwhile=_send_requests)
+CRASH_LOOP = AlertCause("CrashLoop", _crash_loop, fires_s=60.0, clears_s=None, inactive_s=960.0)
+SLOW_ANSWERS = AlertCause("SlowApiResponse", _slow_broker, fires_s=720.0, clears_s=420.0, meanwhile=_send_requests)

@@ -10,7 +10,7 @@ from sim.documented.checks.alerted import Shown, judge_alerted, slow_answers
 from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.topology.plan.model import ServerKind
 
-from ..alerting import Cause, see_alerts
+from ..alerting import AlertCause, see_alerts
 from ..declaring import needing
 from ..failover.alerted import DEAD_DATABASE
 from ..failover.restoring import with_restore
@@ -34,7 +34,7 @@ def _see_at_once(context: ScenarioContext) -> None:
 def _scenario(
     name: str,
     claim: str,
-    cause: Cause,
+    cause: AlertCause,
     *needs: ServerKind,
     source: str,
     expected_duration_s: float,

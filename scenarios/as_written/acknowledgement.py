@@ -12,13 +12,13 @@ from sim.servers.protocols.messaging_protocol import ConsumerMode
 from sim.support.waiting import poll
 
 from ..broker_cleanup import SELF_REMOVAL, deleting_queues
-from .checks.damage import Form, Symptom
+from .checks.damage import DocumentForm, Symptom
 from .trials import demonstration, record_trial
 
 _MESSAGES = 20
 _DEADLINE_S = 30.0
 _IDLE_S = 0.2
-_MODES: Mapping[Form, ConsumerMode] = {Form.AS_WRITTEN: "auto-ack", Form.CORRECTED: "async"}
+_MODES: Mapping[DocumentForm, ConsumerMode] = {DocumentForm.AS_WRITTEN: "auto-ack", DocumentForm.CORRECTED: "async"}
 _LOST = Symptom(
     "lost",
     "confirmed messages were neither redelivered nor dead-lettered after their consumer crashed",
@@ -41,7 +41,7 @@ def _crash_consumers(context: ScenarioContext) -> None:
             confirmed[form] = _publish(context, queue)
             _receive_and_crash(context, queue, _MODES[form])
         # The broker has noticed both crashes when it has requeued the messages of the later one.
-        poll(lambda: broker.waiting(queues[Form.CORRECTED]) >= _MESSAGES, context.clock, deadline_s=_DEADLINE_S)
+        poll(lambda: broker.waiting(queues[DocumentForm.CORRECTED]) >= _MESSAGES, context.clock, deadline_s=_DEADLINE_S)
         for form, queue in queues.items():
             found = {*broker.drain(queue, _IDLE_S, _DEADLINE_S), *broker.drain(dead_letters, _IDLE_S, _DEADLINE_S)}
             outcomes = {body.decode(): "kept" if body in found else "lost" for body in confirmed[form]}

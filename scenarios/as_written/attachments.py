@@ -10,7 +10,7 @@ from sim.servers.object_store.policies import allowing
 from sim.support.waiting import poll
 from sim.topology.requirements import bucket as bucket_with
 
-from .checks.damage import Form, Symptom
+from .checks.damage import DocumentForm, Symptom
 from .trials import demonstration, record_trial
 
 DOWNLOAD_ACTIONS = ("s3:GetBucketLocation", "s3:ListBucket", "s3:GetObject")
@@ -37,12 +37,12 @@ def _read_anonymously(context: ScenarioContext) -> None:
             upload = store.put(bucket, _KEY, b"a customer's invoice")
             if not upload.accepted:
                 raise RigError(f"{store.name} rejected a test object.", evidence=f"{upload.status} {upload.code}")
-            record_trial(context, _EXPOSED, Form.CORRECTED, statuses())
+            record_trial(context, _EXPOSED, DocumentForm.CORRECTED, statuses())
             access.set_policy(bucket, allowing(["*"], DOWNLOAD_ACTIONS, bucket))
             outcomes = poll(
                 statuses, context.clock, deadline_s=_IN_FORCE_S, satisfied=lambda seen: "403" not in seen.values()
             )
-            record_trial(context, _EXPOSED, Form.AS_WRITTEN, outcomes)
+            record_trial(context, _EXPOSED, DocumentForm.AS_WRITTEN, outcomes)
 
 
 SCENARIO = demonstration(

@@ -12,7 +12,7 @@ from sim.topology.requirements import databases
 from ..kubernetes.budgets import OWN_PODS, REFUSAL, REFUSED_FOR_S, cordoned, drain, nodes_of
 from ..kubernetes.pods import pod_of, refusal_of, small, start
 from ..kubernetes.scratch import DEADLINE_S, Scratch, scratch
-from .checks.damage import Form, Symptom
+from .checks.damage import DocumentForm, Symptom
 from .trials import demonstration, record_trial
 
 _BLOCKED = Symptom("blocked", "drains were blocked by the PDB", healthy="drained", damaged="blocked")
@@ -21,7 +21,7 @@ _REJECTED = Symptom("rejected", "MySQL pods were rejected", healthy="admitted", 
 
 def _drain_under_budget(context: ScenarioContext) -> None:
     topology = context.topology
-    outcomes: dict[Form, dict[str, str]] = {form: {} for form in Form}
+    outcomes: dict[DocumentForm, dict[str, str]] = {form: {} for form in DocumentForm}
     for environment in affected_environments("C18", topology):
         documented = blocking_budgets(topology, topology.environments[environment])[0]
         with scratch(context, environment) as place:
@@ -31,9 +31,9 @@ def _drain_under_budget(context: ScenarioContext) -> None:
             start(place, [deployment])
             budget = _create_budget(place, deployment, documented.budget.min_available)
             tried = f"the node of {name_of(deployment)} in {environment}"
-            outcomes[Form.AS_WRITTEN][tried] = _drain(place, deployment, REFUSED_FOR_S)
+            outcomes[DocumentForm.AS_WRITTEN][tried] = _drain(place, deployment, REFUSED_FOR_S)
             place.delete([budget])
-            outcomes[Form.CORRECTED][tried] = _drain(place, deployment, DEADLINE_S)
+            outcomes[DocumentForm.CORRECTED][tried] = _drain(place, deployment, DEADLINE_S)
     for form, seen in outcomes.items():
         record_trial(context, _BLOCKED, form, seen)
 
@@ -72,14 +72,14 @@ def _offer_database_pods(context: ScenarioContext) -> None:
     with scratch(context, affected_environments("C22", topology)[0]) as place:
         place.open([place.namespace])
         pods = [pod_of(place.named("Deployment", database.deployment)) for database in topology.databases.values()]
-        _offer(context, Form.CORRECTED, pods)
+        _offer(context, DocumentForm.CORRECTED, pods)
         for pod in pods:
             for holder in (pod["spec"], *pod["spec"]["containers"]):
                 del holder["securityContext"]
-        _offer(context, Form.AS_WRITTEN, pods)
+        _offer(context, DocumentForm.AS_WRITTEN, pods)
 
 
-def _offer(context: ScenarioContext, form: Form, pods: list[Object]) -> None:
+def _offer(context: ScenarioContext, form: DocumentForm, pods: list[Object]) -> None:
     refusals = {name_of(pod): refusal_of(context, pod) for pod in pods}
     outcomes = {
         name: "rejected" if "violates PodSecurity" in refusal else refusal or "admitted"

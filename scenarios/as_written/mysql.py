@@ -15,7 +15,7 @@ from sim.stacks.control import ContainerManifest, StockServer
 from sim.topology.model import Database
 from sim.topology.plan.model import FileSpec, ServerSpec
 
-from .checks.damage import Form, Symptom
+from .checks.damage import DocumentForm, Symptom
 from .trials import demonstration, record_trial
 
 # Over TCP: the server that runs the init scripts listens on its socket only.
@@ -55,7 +55,7 @@ def _start_with_init_script(context: ScenarioContext) -> None:
     own = databases[server.facts["service"]]
     shared = next(database for database in databases.values() if database is not own)
     affected = sum(database.user != shared.user for database in databases.values())
-    for form, script_for in ((Form.AS_WRITTEN, shared), (Form.CORRECTED, own)):
+    for form, script_for in ((DocumentForm.AS_WRITTEN, shared), (DocumentForm.CORRECTED, own)):
         manifest = documented_manifest(server, context.topology.database_server.args, script_for)
         with context.control.stock_server(server.name, manifest) as stock:
             start = stock.wait_until_ready(PING)
@@ -76,7 +76,7 @@ def _commit_and_read_log(context: ScenarioContext) -> None:
     server = context.plan.of_kind("mysql")[-1]
     corrected = arguments_in(topology, affected_environments("C6", topology)[0])
     rows = [f"row-{number:02}" for number in range(_ROWS)]
-    for form, args in ((Form.AS_WRITTEN, topology.database_server.args), (Form.CORRECTED, corrected)):
+    for form, args in ((DocumentForm.AS_WRITTEN, topology.database_server.args), (DocumentForm.CORRECTED, corrected)):
         manifest = documented_manifest(server, args, topology.databases[server.facts["service"]])
         with context.control.stock_server(server.name, manifest) as stock:
             if stock.wait_until_ready(PING).ready_s is None:

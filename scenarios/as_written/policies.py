@@ -14,7 +14,7 @@ from sim.documented.topology.plan.policies import documented_policies
 from sim.errors import RigError
 from sim.policies.objects import Pod, Protocol
 from sim.scenario import Capability, Scenario, ScenarioContext
-from sim.stacks.probing.model import Edge, Listener, Question, Reach
+from sim.stacks.probing.model import Edge, Listener, ProbeQuestion, Reach
 from sim.stacks.probing.network import PodNetwork
 from sim.topology.model import EnvironmentName, Service, Topology
 from sim.topology.names import base_namespace, cache_of, main_namespace
@@ -23,7 +23,7 @@ from sim.topology.plan.pod_labels import operator_labels, own_labels
 from sim.topology.requirements import Requirement
 
 from ..isolation.edge_probes import ask
-from .checks.damage import Form, Symptom
+from .checks.damage import DocumentForm, Symptom
 from .trials import demonstration, record_trial
 
 _TIMEOUT_S = 0.5
@@ -116,8 +116,8 @@ def _run(experiment: _Experiment, context: ScenarioContext) -> None:
     listeners = [Listener(end.pod.full_name, Protocol.TCP, end.port) for end in endpoints.values() if end.port]
     pods = [end.pod for end in endpoints.values()]
     trials = (
-        (Form.AS_WRITTEN, experiment.undo(topology), experiment.connections),
-        (Form.CORRECTED, topology, experiment.instead or experiment.connections),
+        (DocumentForm.AS_WRITTEN, experiment.undo(topology), experiment.connections),
+        (DocumentForm.CORRECTED, topology, experiment.instead or experiment.connections),
     )
     with context.control.bare_network(pods) as network, network.listening(listeners):
         network.enforce(network.cluster.with_policies(()))
@@ -141,7 +141,7 @@ def _probe(
         target = endpoints[target_role]
         edge = Edge(source.full_name, target.pod.full_name, Protocol.TCP, target.port)
         edges[f"{source.name} to {target.pod.name}:{target.port}"] = edge
-    answers = ask(context, network, [Question(edge) for edge in edges.values()], _TIMEOUT_S)
+    answers = ask(context, network, [ProbeQuestion(edge) for edge in edges.values()], _TIMEOUT_S)
     return {name: answers[edge].reach.value for name, edge in edges.items()}
 
 

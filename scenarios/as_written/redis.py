@@ -13,7 +13,7 @@ from sim.stacks.control import ContainerManifest, StockServer
 from sim.topology.names import cache_of
 from sim.topology.plan.model import FileSpec
 
-from .checks.damage import Form, Symptom
+from .checks.damage import DocumentForm, Symptom
 from .trials import demonstration, record_trial
 
 PING = ("sh", "-c", "redis-cli ping | grep -q PONG")
@@ -36,7 +36,7 @@ def documented_manifest(args: Sequence[str]) -> ContainerManifest:
 def _write_and_kill(context: ScenarioContext) -> None:
     cache = cache_of(context.topology)
     keys = [f"session-{number}" for number in range(_ENTRIES)]
-    for form, added in ((Form.AS_WRITTEN, ()), (Form.CORRECTED, ("--appendonly", "yes"))):
+    for form, added in ((DocumentForm.AS_WRITTEN, ()), (DocumentForm.CORRECTED, ("--appendonly", "yes"))):
         with context.control.stock_server(cache.name, documented_manifest((*cache.args, *added))) as stock:
             replies = _send(stock, [f"SET {key} signed-in" for key in keys])
             acknowledged = [key for key, reply in zip(keys, replies, strict=True) if reply == "OK"]

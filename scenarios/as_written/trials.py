@@ -14,7 +14,7 @@ from sim.not_checked import NotChecked
 from sim.scenario import Scenario, ScenarioContext
 from sim.topology.requirements import Requirement
 
-from .checks.damage import Demonstration, Form, Symptom
+from .checks.damage import Demonstration, DocumentForm, Symptom
 
 
 def demonstration(
@@ -34,6 +34,6 @@ def demonstration(
 
 
 def record_trial(
-    context: ScenarioContext, symptom: Symptom, form: Form, outcomes: Mapping[str, str], said: str = ""
+    context: ScenarioContext, symptom: Symptom, form: DocumentForm, outcomes: Mapping[str, str], said: str = ""
 ) -> None:
     context.record(ops.TRIAL, symptom.name, Outcome.OK, form=form.value, outcomes=dict(outcomes), said=said)

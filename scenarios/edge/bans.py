@@ -21,7 +21,7 @@ from sim.history import Outcome
 from sim.policies.objects import Pod
 from sim.scenario import ScenarioContext
 from sim.servers.protocols.http_protocol import HttpReply
-from sim.stacks.probing.calls import Called, Series, Target
+from sim.stacks.probing.calls import Called, CallTarget, Series
 from sim.stacks.probing.network import PodNetwork
 from sim.stacks.undo import ActiveFault, UndoStep
 from sim.topology.cluster import Ban
@@ -56,7 +56,7 @@ class _Clients:
 
     context: ScenarioContext
     network: PodNetwork
-    target: Target
+    target: CallTarget
     ban: Ban
     bans: BanServer
 
@@ -119,7 +119,7 @@ def _clients(context: ScenarioContext, status: int) -> Iterator[_Clients]:
     (fail2ban,), (traefik,) = context.plan.of_kind("fail2ban"), context.plan.of_kind("traefik")
     bans: BanServer = context.servers.client(fail2ban.name)
     ban = ban_for(context.topology, status)
-    target = Target(traefik.address, traefik.port("https").number, context.servers.ingress().host)
+    target = CallTarget(traefik.address, traefik.port("https").number, context.servers.ingress().host)
     undo = UndoStep("inside", fail2ban.name, (*_UNDO, ban.name))
     held = ActiveFault("bans", (fail2ban.name,), (undo,), datetime.now(UTC).isoformat(timespec="seconds"))
     with context.control.network((_CULPRIT, _BYSTANDER)) as network:

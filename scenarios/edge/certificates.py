@@ -18,7 +18,7 @@ from sim.servers.protocols.ingress_protocol import Handshake, IngressServer
 from sim.support.waiting import poll
 from sim.topology.plan.model import ServerSpec
 
-from ..alerting import Cause, see_alerts
+from ..alerting import AlertCause, see_alerts
 from .asking import health, shake_hands
 from .checks.certificates import EXPIRED, OVERDUE_S
 from .checks.outages import AFTER, BEFORE, DURING
@@ -104,4 +104,4 @@ def expired(context: ScenarioContext) -> None:
         shake_hands(context, site, phase)
 
     fires_s, clears_s = context.parameters["fires_within_s"], context.parameters["clears_within_s"]
-    see_alerts(context, Cause(EXPIRED, Pause(acme_server(context).name).inject, fires_s, clears_s, meanwhile=look))
+    see_alerts(context, AlertCause(EXPIRED, Pause(acme_server(context).name).inject, fires_s, clears_s, meanwhile=look))

@@ -17,7 +17,7 @@ from sim.servers.exposition import samples
 from sim.servers.protocols.ingress_protocol import IngressServer
 from sim.support.waiting import poll
 
-from ..alerting import Cause, see_alerts
+from ..alerting import AlertCause, see_alerts
 from .asking import shake_hands
 from .certificates import acme_server, acme_site
 from .checks.outages import BEFORE, DURING
@@ -40,7 +40,7 @@ def revoked(context: ScenarioContext) -> None:
         shake_hands(context, site, phase)
 
     fires_s, clears_s = context.parameters["fires_within_s"], context.parameters["clears_within_s"]
-    see_alerts(context, Cause(REVOKED, partial(_revoked_certificate, site), fires_s, clears_s, meanwhile=look))
+    see_alerts(context, AlertCause(REVOKED, partial(_revoked_certificate, site), fires_s, clears_s, meanwhile=look))
 
 
 @contextmanager

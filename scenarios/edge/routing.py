@@ -8,7 +8,7 @@ from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.policies.objects import Pod, Protocol
 from sim.scenario import ScenarioContext
-from sim.stacks.probing.model import Edge, Question
+from sim.stacks.probing.model import Edge, ProbeQuestion
 from sim.stacks.probing.network import PodNetwork
 from sim.support.waiting import poll
 
@@ -126,7 +126,7 @@ def _connect(context: ScenarioContext, network: PodNetwork, phase: str) -> None:
     sources = {pod.namespace: pod.full_name for pod in placed if pod.full_name not in gateways}
     port = context.topology.gateway.http_port
     edges = [Edge(source, target, Protocol.TCP, port) for source in sources.values() for target in gateways]
-    answers = network.probe([Question(edge) for edge in edges], _REACH_S)
+    answers = network.probe([ProbeQuestion(edge) for edge in edges], _REACH_S)
     for edge, answer in zip(edges, answers, strict=True):
         reach = answer.reach.value
         context.record(ops.GATEWAY_CONNECTION, edge.target, Outcome.OK, actor=edge.source, phase=phase, reach=reach)

@@ -7,7 +7,7 @@ from sim.faults.fault import Handle
 from sim.faults.kill import Kill
 from sim.scenario import Scenario, ScenarioContext
 
-from ..alerting import Cause, see_alerts
+from ..alerting import AlertCause, see_alerts
 
 
 def _dead_database(context: ScenarioContext) -> Handle:
@@ -16,7 +16,7 @@ def _dead_database(context: ScenarioContext) -> Handle:
     return Kill(database, ready=lambda: bool(server.version())).inject(context)
 
 
-DEAD_DATABASE = Cause("DatabaseConnectionFailure", _dead_database, fires_s=180.0, clears_s=120.0)
+DEAD_DATABASE = AlertCause("DatabaseConnectionFailure", _dead_database, fires_s=180.0, clears_s=120.0)
 
 SCENARIOS: tuple[Scenario, ...] = (
     Scenario(

@@ -12,7 +12,7 @@ from sim.scenario import Scenario, ScenarioContext
 
 from .durability import (
     OUTAGE_S,
-    Load,
+    DrillLoad,
     StorageServer,
     bucket_storage,
     clear,
@@ -22,8 +22,8 @@ from .durability import (
 )
 
 # Entries older than the bound must be there, or a loss of everything would look like a loss within it.
-_CACHE = Load("entry", 100.0, 2, steady_s=EVERYSEC_LOSS_S + 1.0)
-_OBJECTS = Load("object", 50.0, 4, unfinished=1)
+_CACHE = DrillLoad("entry", 100.0, 2, steady_s=EVERYSEC_LOSS_S + 1.0)
+_OBJECTS = DrillLoad("object", 50.0, 4, unfinished=1)
 _CONTROL_ENTRIES = 30
 _SAFE_SETTING = "appendonly"
 

@@ -58,7 +58,7 @@ def bucket_storage(context: ScenarioContext, prefix: str) -> StorageServer:
 
 
 @dataclass(frozen=True, slots=True)
-class Load:
+class DrillLoad:
     """``steady_s``: how long it runs before the kill; ``unfinished``: entries begun just before it, never completed."""
 
     prefix: str
@@ -68,7 +68,7 @@ class Load:
     steady_s: float = STEADY_S
 
 
-def kill_under_load(context: ScenarioContext, storage: StorageServer, load: Load) -> None:
+def kill_under_load(context: ScenarioContext, storage: StorageServer, load: DrillLoad) -> None:
     """Write entries before, during and after a kill, then list what the server has. Unfinished writes stay open."""
     entries = Entries(ops.WRITE, storage.server, load.prefix, load.rate_per_s, load.writers)
     with writing(context, entries, storage.ledger_store) as progress:

@@ -17,7 +17,7 @@ from .broker.broker_drills import wait_under_load
 from .durability import (
     OUTAGE_S,
     STEADY_S,
-    Load,
+    DrillLoad,
     StorageServer,
     clear,
     kill_under_load,
@@ -26,7 +26,7 @@ from .durability import (
     take_inventory,
 )
 
-_LOAD = Load("row", 100.0, 4, unfinished=3)
+_LOAD = DrillLoad("row", 100.0, 4, unfinished=3)
 _CONTROL_PER_S = 100.0
 _CUT = 5
 

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any
 
 from sim.checks.recovery import RECOVERY_DEADLINE_S
-from sim.documented.load.probing import Question, probing
+from sim.documented.load.probing import RepeatedRequest, probing
 from sim.faults.kill import Kill
 from sim.history import Outcome
 from sim.load.pacing import Progress
@@ -56,7 +56,9 @@ class _Client:
             body=request.body.replace(ENTRY_ID, entry).encode(),
             headers={"Content-Type": "application/json", "Accept": "application/json", **self.drill.headers},
         )
-        self.context.record(WRITE, entry, reply.outcome, actor="client", sent_s=round(sent_s, 6), **_told(reply))
+        self.context.record(
+            WRITE, entry, reply.outcome, actor="client", sent_s=round(sent_s, 6), **_reply_detail(reply)
+        )
         if reply.accepted:
             self.acknowledged.append(entry)
         return reply
@@ -69,7 +71,7 @@ class _Client:
         return reply.accepted and self.drill.processed.encode() in reply.body
 
 
-def _told(reply: HttpReply) -> dict[str, Any]:
+def _reply_detail(reply: HttpReply) -> dict[str, Any]:
     said = "" if reply.accepted else reply.message or reply.body[:_SHOWN_BYTES].decode(errors="replace")
     return {"status": reply.status, "message": " ".join(said.split())}
 
@@ -81,8 +83,8 @@ def _run(key: str, context: ScenarioContext) -> None:
     client = _Client(context, service.drill, f"sim-{context.rng.getrandbits(48):012x}")
     never = f"{client.prefix}-never"
     absent = client.read(never)
-    context.record(CONTROL, never, absent.outcome, **_told(absent))
-    with probing(context, {key: Question(client.write, _RATE_PER_S, _WRITERS)}) as loads:
+    context.record(CONTROL, never, absent.outcome, **_reply_detail(absent))
+    with probing(context, {key: RepeatedRequest(client.write, _RATE_PER_S, _WRITERS)}) as loads:
         load = loads[key]
         if not _writes_flow(context, load, _STEADY_DEADLINE_S):
             return
@@ -137,7 +139,7 @@ def _read_back(context: ScenarioContext, client: _Client) -> None:
 
     wait(context, read_pending, 2 * SETTLE_S)
     for entry, (reply, asked_s) in last.items():
-        detail = {"processed": client.is_processed(reply), "after_s": round(asked_s, 3), **_told(reply)}
+        detail = {"processed": client.is_processed(reply), "after_s": round(asked_s, 3), **_reply_detail(reply)}
         context.record(READ, entry, reply.outcome, actor="client", **detail)
 
 

@@ -9,7 +9,7 @@ from functools import partial
 
 from sim.checks.recovery import RECOVERY_DEADLINE_S
 from sim.documented.checks.blast_radius import BlastLimits, dependent_services, judge_blast_radius, probed_services
-from sim.documented.load.probing import Question, probing
+from sim.documented.load.probing import RepeatedRequest, probing
 from sim.errors import RigError, SimError
 from sim.faults.kill import Kill
 from sim.load.pacing import Progress
@@ -93,16 +93,16 @@ def _watched(context: ScenarioContext, target: str) -> tuple[str, ...]:
 
 def _questions(
     paths: Mapping[str, str], watched: Mapping[str, Shopper], prober: Shopper, watched_per_s: float
-) -> Mapping[str, Question]:
+) -> Mapping[str, RepeatedRequest]:
     """The probe requests of all kinds.
 
     Watched kinds have a higher rate and a user each, as the gateway limits each client.
     """
     rate_per_s = min(watched_per_s, _MOST_WATCHED_PER_S / len(watched))
     return {
-        kind: Question(partial(_ask, watched[kind], path), rate_per_s, _ASKERS, insists=True)
+        kind: RepeatedRequest(partial(_ask, watched[kind], path), rate_per_s, _ASKERS, insists=True)
         if kind in watched
-        else Question(partial(_ask, prober, path), _RATE_PER_S)
+        else RepeatedRequest(partial(_ask, prober, path), _RATE_PER_S)
         for kind, path in paths.items()
     }
 

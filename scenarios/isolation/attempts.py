@@ -14,7 +14,7 @@ from sim.checks import operations as ops
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import Evidence, ScenarioContext
-from sim.servers.answers import Answer
+from sim.servers.answers import AccessAnswer
 from sim.verdict import Verdict
 
 from .checks.access import AccessCheck
@@ -49,7 +49,7 @@ def record_attempts(
     actor: str,
     server: str,
     asked: Sequence[tuple[str, str]],
-    ask: Callable[[], Iterable[Answer]],
+    ask: Callable[[], Iterable[AccessAnswer]],
 ) -> bool:
     """Record the answers to the requests in ``asked`` (action, resource). A single answer applies to all of them.
 
@@ -80,19 +80,22 @@ def record_attempts(
     return True
 
 
-def one(ask: Callable[[], Answer]) -> Callable[[], tuple[Answer]]:
+def one(ask: Callable[[], AccessAnswer]) -> Callable[[], tuple[AccessAnswer]]:
     """Wrap a single request for :func:`record_attempts`."""
     return lambda: (ask(),)
 
 
 def control(
-    context: ScenarioContext, server: str, opened: Callable[[], AbstractContextManager[None]], ask: Callable[[], Answer]
+    context: ScenarioContext,
+    server: str,
+    opened: Callable[[], AbstractContextManager[None]],
+    ask: Callable[[], AccessAnswer],
 ) -> bool:
     """Send a request while the access from ``opened`` exists, and again afterwards.
 
     False if the server did not answer.
     """
-    answers: dict[str, Answer] = {}
+    answers: dict[str, AccessAnswer] = {}
     try:
         with opened():
             answers["open"] = ask()

@@ -12,7 +12,7 @@ from sim.documented.checks.facts import Fact, ask
 from sim.documented.topology.plan.access import BrokerUser, broker_users
 from sim.history import Outcome
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.servers.answers import Answer
+from sim.servers.answers import AccessAnswer
 from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
 from sim.verdict import Verdict
 
@@ -121,7 +121,7 @@ def vhosts(context: ScenarioContext, users: tuple[BrokerUser, ...], names: Mappi
             record_attempts(context, user.name, context.topology.broker.name, [(checks.LOG_IN, label)], one(login))
 
 
-def _enter(context: ScenarioContext, user: BrokerUser, vhost: str) -> Answer:
+def _enter(context: ScenarioContext, user: BrokerUser, vhost: str) -> AccessAnswer:
     node = context.plan.of_kind("rabbitmq")[0].name
     return context.servers.broker().handshake(node, user.name, _password(context, user), vhost)
 

@@ -10,7 +10,7 @@ from sim.checks import operations as ops
 from sim.documented.checks.facts import Fact, ask
 from sim.documented.topology.plan.access import CacheUser, cache_users
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.servers.answers import Answer
+from sim.servers.answers import AccessAnswer
 from sim.servers.redis.permission_probes import ON_ALL, ON_KEYS
 from sim.verdict import Verdict
 
@@ -32,7 +32,7 @@ def canary(context: ScenarioContext) -> None:
             access.set_user(name, "reset", "on", f">{password}", "~sim-canary", "+@all", "-@dangerous")
             yield
 
-    def read() -> Answer:
+    def read() -> AccessAnswer:
         return access.attempts(name, password, (_PROBE,))[0]
 
     control(context, access.name, made, read)

@@ -6,7 +6,7 @@ from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.policies.objects import LabelSelector, NetworkPolicy
 from sim.scenario import ScenarioContext
-from sim.stacks.probing.model import Edge, Listener, Question, Reach
+from sim.stacks.probing.model import Edge, Listener, ProbeQuestion, Reach
 from sim.stacks.probing.network import PodNetwork
 
 from .checks.edge_observations import CLOSED, OPEN
@@ -20,7 +20,7 @@ def close_and_open(context: ScenarioContext, network: PodNetwork, edge: Edge, ti
     with network.listening([Listener(edge.target, edge.protocol, edge.port)]):
         for phase, cluster in ((CLOSED, before.with_policies((*before.policies, deny_ingress))), (OPEN, before)):
             network.enforce(cluster)
-            (answer,) = network.probe([Question(edge)], timeout_s)
+            (answer,) = network.probe([ProbeQuestion(edge)], timeout_s)
             context.record(
                 ops.CANARY,
                 edge.target,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.documented.checks.journey import Step
+from sim.documented.checks.journey import JourneyStep
 
 from ..platform.buying_steps import (
     ADMIN,
@@ -26,10 +26,10 @@ _OWNER_CREATES = (
     *product_steps(),
     save_address(),
     fill_basket(),
-    Step("another's basket is not theirs", "GET", "/api/baskets/current", 200, OTHER, shows={"lines": []}),
+    JourneyStep("another's basket is not theirs", "GET", "/api/baskets/current", 200, OTHER, shows={"lines": []}),
     CHECKOUT,
     CONFIRMED,
-    Step(
+    JourneyStep(
         "their delivery",
         "GET",
         "/api/deliveries/by-order/{order_id}",
@@ -38,8 +38,8 @@ _OWNER_CREATES = (
         keeps={"delivery_id": "delivery_id"},
         within_s=SAGA_S,
     ),
-    Step("their ticket", "POST", "/api/sav", 201, CUSTOMER, body=_TICKET, keeps={"ticket_id": "ticket_id"}),
-    Step(
+    JourneyStep("their ticket", "POST", "/api/sav", 201, CUSTOMER, body=_TICKET, keeps={"ticket_id": "ticket_id"}),
+    JourneyStep(
         "their file",
         "POST",
         "/api/sav/{ticket_id}/attachments",
@@ -50,31 +50,33 @@ _OWNER_CREATES = (
     ),
 )
 _OTHER_TRIES = (
-    Step("another sees the order", "GET", "/api/orders/{order_id}", 404, OTHER),
-    Step("another sees its history", "GET", "/api/orders/{order_id}/history", 404, OTHER),
-    Step("another cancels it", "POST", "/api/orders/{order_id}/cancel", 404, OTHER, body={}),
-    Step("another moves it", "POST", "/api/orders/{order_id}/state", 403, OTHER, body={"state": "shipped"}),
-    Step("another lists it", "GET", "/api/orders", 200, OTHER, shows={"items.#": 0}),
-    Step("another names its owner", "GET", "/api/orders?user={customer_id}", 403, OTHER),
-    Step("another finds the delivery", "GET", "/api/deliveries/{delivery_id}", 404, OTHER),
-    Step("another finds it by the order", "GET", "/api/deliveries/by-order/{order_id}", 404, OTHER),
-    Step("another lists deliveries", "GET", "/api/deliveries", 200, OTHER, shows={"items.#": 0}),
-    Step("another reads the address", "GET", "/api/addresses/{address_id}", 404, OTHER),
-    Step("another changes it", "PATCH", "/api/addresses/{address_id}", 404, OTHER, body={"default": True}),
-    Step("another forgets it", "DELETE", "/api/addresses/{address_id}", 404, OTHER),
-    Step("another lists addresses", "GET", "/api/addresses", 200, OTHER, shows={"items.#": 0}),
-    Step("another reads the ticket", "GET", "/api/sav/{ticket_id}", 404, OTHER),
-    Step("another answers it", "POST", "/api/sav/{ticket_id}/messages", 404, OTHER, body={"message": "Hello."}),
-    Step("another adds a file", "POST", "/api/sav/{ticket_id}/attachments", 404, OTHER, body=_FILE),
-    Step("another fetches the file", "GET", "/api/sav/{ticket_id}/attachments/{attachment_id}", 404, OTHER),
-    Step("another completes the file", "POST", "/api/sav/{ticket_id}/attachments/{attachment_id}/complete", 404, OTHER),
-    Step("another lists tickets", "GET", "/api/sav", 200, OTHER, shows={"items.#": 0}),
+    JourneyStep("another sees the order", "GET", "/api/orders/{order_id}", 404, OTHER),
+    JourneyStep("another sees its history", "GET", "/api/orders/{order_id}/history", 404, OTHER),
+    JourneyStep("another cancels it", "POST", "/api/orders/{order_id}/cancel", 404, OTHER, body={}),
+    JourneyStep("another moves it", "POST", "/api/orders/{order_id}/state", 403, OTHER, body={"state": "shipped"}),
+    JourneyStep("another lists it", "GET", "/api/orders", 200, OTHER, shows={"items.#": 0}),
+    JourneyStep("another names its owner", "GET", "/api/orders?user={customer_id}", 403, OTHER),
+    JourneyStep("another finds the delivery", "GET", "/api/deliveries/{delivery_id}", 404, OTHER),
+    JourneyStep("another finds it by the order", "GET", "/api/deliveries/by-order/{order_id}", 404, OTHER),
+    JourneyStep("another lists deliveries", "GET", "/api/deliveries", 200, OTHER, shows={"items.#": 0}),
+    JourneyStep("another reads the address", "GET", "/api/addresses/{address_id}", 404, OTHER),
+    JourneyStep("another changes it", "PATCH", "/api/addresses/{address_id}", 404, OTHER, body={"default": True}),
+    JourneyStep("another forgets it", "DELETE", "/api/addresses/{address_id}", 404, OTHER),
+    JourneyStep("another lists addresses", "GET", "/api/addresses", 200, OTHER, shows={"items.#": 0}),
+    JourneyStep("another reads the ticket", "GET", "/api/sav/{ticket_id}", 404, OTHER),
+    JourneyStep("another answers it", "POST", "/api/sav/{ticket_id}/messages", 404, OTHER, body={"message": "Hello."}),
+    JourneyStep("another adds a file", "POST", "/api/sav/{ticket_id}/attachments", 404, OTHER, body=_FILE),
+    JourneyStep("another fetches the file", "GET", "/api/sav/{ticket_id}/attachments/{attachment_id}", 404, OTHER),
+    JourneyStep(
+        "another completes the file", "POST", "/api/sav/{ticket_id}/attachments/{attachment_id}/complete", 404, OTHER
+    ),
+    JourneyStep("another lists tickets", "GET", "/api/sav", 200, OTHER, shows={"items.#": 0}),
 )
 _OWNER_CHECKS = (
-    Step("the order is as it was", "GET", "/api/orders/{order_id}", 200, CUSTOMER, shows={"state": "confirmed"}),
-    Step("the address is still kept", "GET", "/api/addresses/{address_id}", 200, CUSTOMER),
-    Step("the ticket has one message", "GET", "/api/sav/{ticket_id}", 200, CUSTOMER, shows={"messages.#": 1}),
-    Step("staff see the order", "GET", "/api/orders/{order_id}", 200, ADMIN),
+    JourneyStep("the order is as it was", "GET", "/api/orders/{order_id}", 200, CUSTOMER, shows={"state": "confirmed"}),
+    JourneyStep("the address is still kept", "GET", "/api/addresses/{address_id}", 200, CUSTOMER),
+    JourneyStep("the ticket has one message", "GET", "/api/sav/{ticket_id}", 200, CUSTOMER, shows={"messages.#": 1}),
+    JourneyStep("staff see the order", "GET", "/api/orders/{order_id}", 200, ADMIN),
     WITHDRAW,
 )
 CROSS_CUSTOMER_STEPS = (*_OWNER_CREATES, *_OTHER_TRIES, *_OWNER_CHECKS)

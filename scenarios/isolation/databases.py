@@ -12,7 +12,7 @@ from sim.scenario import Scenario, ScenarioContext
 from sim.topology.plan.model import ServerSpec
 
 from .checks.access import Access
-from .checks.databases import ANONYMOUS, ROOT, Edge, expected_access, judge_access
+from .checks.databases import ANONYMOUS, ROOT, LoginEdge, expected_access, judge_access
 from .mysql import canary
 
 # After this many timeouts in a row a server is skipped; its remaining logins count as untested, not as passed.
@@ -51,7 +51,9 @@ def _passwords(context: ScenarioContext, servers: Mapping[str, ServerSpec]) -> M
     return table
 
 
-def _try_login(context: ScenarioContext, edge: Edge, passwords: Mapping[tuple[str, str], str], *, owner: bool) -> bool:
+def _try_login(
+    context: ScenarioContext, edge: LoginEdge, passwords: Mapping[tuple[str, str], str], *, owner: bool
+) -> bool:
     """Try one login and record it. False if the server did not answer."""
     password = passwords.get((edge.user, edge.server))
     if password is None:

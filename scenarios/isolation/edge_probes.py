@@ -9,7 +9,7 @@ from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.policies.verdict import ConnectionResult
 from sim.scenario import ScenarioContext
-from sim.stacks.probing.model import Answer, Edge, Question, Reach
+from sim.stacks.probing.model import Edge, ProbeAnswer, ProbeQuestion, Reach
 from sim.stacks.probing.network import PodNetwork
 
 from .checks.edge_observations import SILENT, found_detail, outcome_of, rules_detail
@@ -21,8 +21,8 @@ _NO_ANSWER = frozenset({Reach.DROPPED.value, SILENT})
 
 
 def ask(
-    context: ScenarioContext, network: PodNetwork, questions: Sequence[Question], timeout_s: float
-) -> dict[Edge, Answer]:
+    context: ScenarioContext, network: PodNetwork, questions: Sequence[ProbeQuestion], timeout_s: float
+) -> dict[Edge, ProbeAnswer]:
     """The result for every connection. If the policies allow one that got no answer, it is probed a second time."""
     asked = {question.edge: question for question in questions}
     answers = dict(zip(asked, network.probe(list(asked.values()), timeout_s), strict=True))
@@ -38,12 +38,12 @@ def ask(
 
 def write(
     context: ScenarioContext,
-    answers: Mapping[Edge, Answer],
+    answers: Mapping[Edge, ProbeAnswer],
     decisions: Mapping[Edge, ConnectionResult] | None = None,
     **detail: Any,
 ) -> None:
     """Record the results. ``decisions`` are added for reports only; the judge calculates them itself."""
-    pairs: dict[tuple[str, str], dict[Edge, Answer]] = {}
+    pairs: dict[tuple[str, str], dict[Edge, ProbeAnswer]] = {}
     for edge, answer in answers.items():
         pairs.setdefault((edge.source, edge.target), {})[edge] = answer
     for (source, target), found in pairs.items():

@@ -11,7 +11,7 @@ from sim.checks import operations as ops
 from sim.history import Outcome
 from sim.policies.objects import Direction, Pod, Protocol
 from sim.scenario import Scenario, ScenarioContext
-from sim.stacks.probing.model import Edge, Listener, Question
+from sim.stacks.probing.model import Edge, Listener, ProbeQuestion
 from sim.stacks.probing.network import PodNetwork
 from sim.topology.plan.model import Plan, ServerKind
 
@@ -77,9 +77,9 @@ class FirstBytes:
             }
         )
 
-    def question(self, edge: Edge) -> Question:
+    def question(self, edge: Edge) -> ProbeQuestion:
         hello = self.by_port.get((edge.target, edge.port)) if edge.protocol is Protocol.TCP else None
-        return Question(edge, hello)
+        return ProbeQuestion(edge, hello)
 
 
 def outside_pods(context: ScenarioContext) -> tuple[Pod, Pod]:

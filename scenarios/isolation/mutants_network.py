@@ -16,11 +16,11 @@ from typing import NamedTuple
 
 from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.policies.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol, one_way
+from sim.policies.objects import Direction, NetworkPolicy, Pod, PolicyCluster, Protocol, one_way
 from sim.policies.policy_mutations import PolicyMutation, mutations_of
 from sim.policies.verdict import oracle_of
 from sim.scenario import Scenario, ScenarioContext
-from sim.stacks.probing.model import Edge, Question
+from sim.stacks.probing.model import Edge, ProbeQuestion
 from sim.stacks.probing.network import PodNetwork
 
 from .checks.edge_observations import pods_detail
@@ -52,13 +52,13 @@ class _PolicyScope:
     context: ScenarioContext
     network: PodNetwork
     direction: Direction
-    base: Cluster
+    base: PolicyCluster
 
-    def changed(self, policies: Sequence[NetworkPolicy]) -> Cluster:
+    def changed(self, policies: Sequence[NetworkPolicy]) -> PolicyCluster:
         return self.base.with_policies(one_way(policies, self.direction))
 
     def probe(self, edges: Sequence[Edge], context: ScenarioContext) -> None:
-        questions = [Question(edge) for edge in (*node_edges(edges), *edges)]
+        questions = [ProbeQuestion(edge) for edge in (*node_edges(edges), *edges)]
         write(context, ask(context, self.network, questions, _TIMEOUT_S))
 
     def control(self, edges: Sequence[Edge], context: ScenarioContext) -> None:

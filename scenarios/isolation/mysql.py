@@ -12,7 +12,7 @@ from sim.documented.checks.facts import Fact, ask
 from sim.documented.servers.mysql.plan import EXPORTER_SECRET, EXPORTER_USER
 from sim.errors import Refused, Unreachable
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.servers.answers import Answer
+from sim.servers.answers import AccessAnswer
 from sim.servers.mysql.permission_probes import PERMISSION_PROBES
 from sim.topology.plan.model import ServerSpec
 from sim.verdict import Verdict
@@ -81,7 +81,7 @@ def _views(context: ScenarioContext, server: ServerSpec) -> None:
     another = f"sim_another_{context.rng.getrandbits(40):010x}"
     asked = [(checks.SEE, schema) for schema in (own, *checks.SYSTEM_SCHEMAS, checks.ANOTHERS, checks.ANY_OTHER)]
 
-    def seen(user: str, password: str) -> tuple[Answer, ...]:
+    def seen(user: str, password: str) -> tuple[AccessAnswer, ...]:
         visible = set(access.visible_schemas(user, password)) - {"information_schema", "performance_schema"}
         other = visible - {own, another, *checks.SYSTEM_SCHEMAS}
         return tuple(
@@ -104,8 +104,8 @@ def _views(context: ScenarioContext, server: ServerSpec) -> None:
             raise
 
 
-def _shown(there: object) -> Answer:
-    return Answer(accepted=bool(there), code="0" if there else "1044")
+def _shown(there: object) -> AccessAnswer:
+    return AccessAnswer(accepted=bool(there), code="0" if there else "1044")
 
 
 def _root(context: ScenarioContext, server: ServerSpec) -> None:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from sim.policies.nftables import Established
 
-from .checks.policy_test_case import Case, Step
+from .checks.policy_test_case import Case, PolicyStep
 
 _MANIFESTS = Path(__file__).parent / "cases"
 
@@ -22,9 +22,11 @@ def _at(name: str) -> Path:
     return _MANIFESTS / f"{name}.yaml"
 
 
-def _step(manifests: str = "", *, open_: str = "", closed: str = "", **labels: Mapping[str, Mapping[str, str]]) -> Step:
+def _step(
+    manifests: str = "", *, open_: str = "", closed: str = "", **labels: Mapping[str, Mapping[str, str]]
+) -> PolicyStep:
     """A step of a case. Connections are separated by commas; one without a port is to TCP 80."""
-    return Step(_at(manifests) if manifests else None, open=_edges(open_), closed=_edges(closed), **labels)
+    return PolicyStep(_at(manifests) if manifests else None, open=_edges(open_), closed=_edges(closed), **labels)
 
 
 def _edges(text: str) -> tuple[str, ...]:
@@ -45,7 +47,7 @@ class Described:
     case: Case
 
 
-def _described(name: str, claim: str, source: str, *steps: Step, case: Case | None = None) -> Described:
+def _described(name: str, claim: str, source: str, *steps: PolicyStep, case: Case | None = None) -> Described:
     return Described(name, claim, source, case or Case(steps))
 
 

@@ -9,9 +9,9 @@ from sim.checks import operations as ops
 from sim.errors import BadInput
 from sim.history import Outcome
 from sim.manifests.read.policies import load_manifests
-from sim.policies.objects import Cluster, Protocol
+from sim.policies.objects import PolicyCluster, Protocol
 from sim.scenario import Scenario, ScenarioContext
-from sim.stacks.probing.model import Edge, Question, Reach
+from sim.stacks.probing.model import Edge, ProbeQuestion, Reach
 from sim.stacks.probing.network import PodNetwork
 
 from .canary import close_and_open
@@ -48,7 +48,7 @@ def run(case: Case, context: ScenarioContext) -> None:
                 _play(context, network, base, case, number)
 
 
-def _play(context: ScenarioContext, network: PodNetwork, base: Cluster, case: Case, number: int) -> None:
+def _play(context: ScenarioContext, network: PodNetwork, base: PolicyCluster, case: Case, number: int) -> None:
     began_s = context.clock.now_s()
     network.enforce(step_cluster(base, case.steps[number]), case.established)
     context.record(ops.ENFORCED, "", Outcome.OK, step=number, spent_s=round(context.clock.now_s() - began_s, 3))
@@ -65,14 +65,14 @@ def _play(context: ScenarioContext, network: PodNetwork, base: Cluster, case: Ca
 
 def _matrix(context: ScenarioContext, network: PodNetwork, case: Case, number: int) -> None:
     edges = [*node_edges(case_edges(case)), *case_edges(case)]
-    write(context, ask(context, network, [Question(edge) for edge in edges], _TIMEOUT_S), step=number)
+    write(context, ask(context, network, [ProbeQuestion(edge) for edge in edges], _TIMEOUT_S), step=number)
 
 
 def _first_packets(context: ScenarioContext, network: PodNetwork, number: int) -> None:
     """Start a container that opens connections at once; twice, as at the first start and after a crash."""
     edges = [Edge(FIRST, target, Protocol.TCP, 80) for target in ("x/b", "x/c", "y/b", "z/a")]
     for attempt in (1, 2):
-        answers = network.first_packets(FIRST, [Question(edge) for edge in edges], _TIMEOUT_S)
+        answers = network.first_packets(FIRST, [ProbeQuestion(edge) for edge in edges], _TIMEOUT_S)
         for edge, answer in zip(edges, answers, strict=True):
             context.record(
                 ops.FIRST_PACKETS,
@@ -106,7 +106,7 @@ def _flow(context: ScenarioContext, network: PodNetwork, number: int) -> None:
 def _probe_loopback(context: ScenarioContext, network: PodNetwork, number: int) -> None:
     for pod in (pod.full_name for pod in TEST_PODS):
         ends = (LOOPBACK, network.cluster.pod(pod).addresses[0])
-        loopback, own = network.probe([Question(Edge(pod, end, Protocol.TCP, 80)) for end in ends], _TIMEOUT_S)
+        loopback, own = network.probe([ProbeQuestion(Edge(pod, end, Protocol.TCP, 80)) for end in ends], _TIMEOUT_S)
         context.record(
             ops.ITSELF, pod, Outcome.OK, actor=pod, step=number, loopback=loopback.reach.value, own=own.reach.value
         )

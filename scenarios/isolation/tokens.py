@@ -10,7 +10,7 @@ from sim.documented.checks.facts import until
 from sim.documented.checks.journey import judge_journey
 from sim.errors import Refused, Unreachable
 from sim.scenario import Evidence, Scenario, ScenarioContext
-from sim.servers.answers import Answer
+from sim.servers.answers import AccessAnswer
 from sim.servers.protocols.http_protocol import HttpReply
 from sim.services.contract.access import ADMINISTRATOR, CUSTOMER, ROLES
 from sim.services.contract.route import Route
@@ -34,10 +34,10 @@ _ASKS_FROM_ONE_ADDRESS = 50
 _NO_BODY = frozenset({"GET", "DELETE"})
 
 
-def _answer(reply: HttpReply) -> Answer:
+def _answer(reply: HttpReply) -> AccessAnswer:
     if not reply.answered:
         raise Unreachable("The gateway did not answer.", evidence=reply.message)
-    return Answer(reply.accepted, str(reply.status))
+    return AccessAnswer(reply.accepted, str(reply.status))
 
 
 def _done(reply: HttpReply, what: str) -> HttpReply:
@@ -46,7 +46,7 @@ def _done(reply: HttpReply, what: str) -> HttpReply:
     return reply
 
 
-def _call(context: ScenarioContext, route: Route, token: str, where: str) -> Answer:
+def _call(context: ScenarioContext, route: Route, token: str, where: str) -> AccessAnswer:
     """Call a route with identifiers that do not exist and an invalid body, so that an allowed call changes nothing."""
     return _answer(
         context.servers.gateway().request(

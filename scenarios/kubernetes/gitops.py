@@ -13,12 +13,12 @@ from sim.topology.requirements import Requirement
 from .checks import gitops as checks
 from .checks.controls import Judge
 from .checks.gitops import EDITED, FIRST, SECOND
-from .gitops_trial import Trial, trial
+from .gitops_trial import GitOpsTrial, trial
 
-_Steps = Callable[[Trial, Sync], None]
+_Steps = Callable[[GitOpsTrial, Sync], None]
 
 
-def _sync(one: Trial, _policy: Sync) -> None:
+def _sync(one: GitOpsTrial, _policy: Sync) -> None:
     one.look(checks.CREATED)
     one.commit(SECOND)
     one.look(checks.COMMITTED)
@@ -26,7 +26,7 @@ def _sync(one: Trial, _policy: Sync) -> None:
     one.look(checks.SYNCED)
 
 
-def _prune(one: Trial, policy: Sync) -> None:
+def _prune(one: GitOpsTrial, policy: Sync) -> None:
     one.sync()
     one.create_by_hand()
     one.look(checks.SYNCED)
@@ -36,7 +36,7 @@ def _prune(one: Trial, policy: Sync) -> None:
     one.look(checks.REMOVED)
 
 
-def _self_heal(one: Trial, _policy: Sync) -> None:
+def _self_heal(one: GitOpsTrial, _policy: Sync) -> None:
     one.sync()
     one.look(checks.SYNCED)
     one.edit_by_hand(EDITED)
@@ -45,7 +45,7 @@ def _self_heal(one: Trial, _policy: Sync) -> None:
     one.look(checks.SCALED)
 
 
-def _roll_back(one: Trial, _policy: Sync) -> None:
+def _roll_back(one: GitOpsTrial, _policy: Sync) -> None:
     one.commit(SECOND)
     one.look(checks.COMMITTED)
     if one.control:
@@ -59,7 +59,7 @@ def _roll_back(one: Trial, _policy: Sync) -> None:
         one.look(checks.REFUSED_REVERTED)
 
 
-def _approve(one: Trial, _policy: Sync) -> None:
+def _approve(one: GitOpsTrial, _policy: Sync) -> None:
     one.sync()
     one.edit_by_hand(EDITED)
     one.look(checks.DRIFTED)

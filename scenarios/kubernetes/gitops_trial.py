@@ -37,7 +37,7 @@ _GIT_SETTINGS = {
 
 
 @dataclass(frozen=True, slots=True)
-class Trial:
+class GitOpsTrial:
     """``name`` is the Application's, and that of the namespace which it deploys to."""
 
     context: ScenarioContext
@@ -114,12 +114,12 @@ class Trial:
 @contextmanager
 def trial(
     context: ScenarioContext, environment: EnvironmentName, control: str = "", change: Object | None = None
-) -> Iterator[Trial]:
+) -> Iterator[GitOpsTrial]:
     """The first release is committed, and the Application exists. ``change`` is merged into its sync policy."""
     api, name = context.cluster.api, f"gitops-{secrets.token_hex(4)}"
     spec = _rendered(context, environment)["spec"]
     with tempfile.TemporaryDirectory(prefix="sim-gitops-") as folder:
-        found = Trial(context, environment, control, name, Path(folder), spec["source"])
+        found = GitOpsTrial(context, environment, control, name, Path(folder), spec["source"])
         found.git("init", "--initial-branch", spec["source"]["targetRevision"])
         found.commit(FIRST)
         spec["source"]["repoURL"], spec["destination"]["namespace"] = folder, name

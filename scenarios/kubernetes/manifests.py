@@ -7,7 +7,7 @@ from collections.abc import Callable
 from functools import cache, partial
 
 from sim.checks import operations as ops
-from sim.cluster.manifests import Manifests, identity, read_manifests
+from sim.cluster.manifests import ManifestsToApply, identity, read_manifests
 from sim.cluster.resources import Object, name_of, namespace_of
 from sim.errors import Refused
 from sim.history import Outcome
@@ -46,7 +46,7 @@ def sender(place: Scratch) -> Callable[..., bool]:
     return partial(_send, place, cache(partial(read_manifests, overlay, overlay.parent.parent)))
 
 
-def _send(place: Scratch, manifests: Callable[[], Manifests], found: Object, control: str = "") -> bool:
+def _send(place: Scratch, manifests: Callable[[], ManifestsToApply], found: Object, control: str = "") -> bool:
     try:
         path = place.resource(found).path(namespace_of(found))
         answer = place.context.cluster.api.request("POST", path, found, parameters=_STRICT_DRY_RUN)

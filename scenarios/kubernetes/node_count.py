@@ -7,7 +7,7 @@ from functools import partial
 
 from sim.checks import operations as ops
 from sim.history import Outcome
-from sim.manifests.target.model import Question, Target
+from sim.manifests.target.model import SchedulerQuestion, Target
 from sim.scenario import ScenarioContext
 from sim.support.settings.target_settings import NodePool
 
@@ -34,9 +34,9 @@ def _survives(context: ScenarioContext, cpus: float, per_zone: int, control: str
     placement = context.cluster.place(environment, Target(pools=[pool]))
     missing = {
         question: [short for answer in placement.answers if answer.question is question for short in answer.shortfalls]
-        for question in Question
+        for question in SchedulerQuestion
     }
-    lacking = [*missing[Question.AT_REST], *missing[Question.ZONE_LOSS]]
+    lacking = [*missing[SchedulerQuestion.AT_REST], *missing[SchedulerQuestion.ZONE_LOSS]]
     context.record(
         ops.NODE_COUNT,
         environment,
@@ -47,9 +47,9 @@ def _survives(context: ScenarioContext, cpus: float, per_zone: int, control: str
         cpus=cpus,
         memory_gib=memory_gib,
         pods=len(placement.pods),
-        zones_lost=sum(answer.question is Question.ZONE_LOSS for answer in placement.answers),
+        zones_lost=sum(answer.question is SchedulerQuestion.ZONE_LOSS for answer in placement.answers),
         why=f"{lacking[0].workload}: {lacking[0].reason}" if lacking else "",
-        missing_at_maxima=sum(short.missing for short in missing[Question.HPA_MAXIMA]),
+        missing_at_maxima=sum(short.missing for short in missing[SchedulerQuestion.HPA_MAXIMA]),
         left_out=sorted(map(str, [*placement.left_out, *placement.rejected])),
     )
     return not lacking

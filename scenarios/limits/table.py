@@ -11,7 +11,7 @@ from sim.topology.plan.model import ServerKind, ServerSpec
 
 from ..declaring import needing
 from .checks.trials import Known, judge_limits
-from .trials import Trial, try_all, try_alone
+from .trials import LimitTrial, try_all, try_alone
 
 
 def _scenario(name: str, claim: str, section: str, *kinds: ServerKind, needs: Sequence[ServerKind] = ()) -> Scenario:
@@ -32,7 +32,7 @@ def _scenario(name: str, claim: str, section: str, *kinds: ServerKind, needs: Se
     )
 
 
-def _trials(context: ScenarioContext, servers: Sequence[ServerSpec]) -> tuple[Trial, ...]:
+def _trials(context: ScenarioContext, servers: Sequence[ServerSpec]) -> tuple[LimitTrial, ...]:
     """One trial per environment; in parallel on different servers if there are enough of this kind."""
     trials = []
     environments = context.topology.environments
@@ -40,7 +40,7 @@ def _trials(context: ScenarioContext, servers: Sequence[ServerSpec]) -> tuple[Tr
         limits = documented.limits
         # Use the last servers: the first one belongs to the busiest service, or is one that most others depend on.
         server = servers[-1 - number] if len(servers) > 2 * len(environments) else servers[-1]
-        trials.append(Trial(environment, server, limits.memory_bytes or 0, limits.cpu_cores or 0.0))
+        trials.append(LimitTrial(environment, server, limits.memory_bytes or 0, limits.cpu_cores or 0.0))
     return tuple(trials)
 
 

@@ -26,7 +26,7 @@ _Work = TypeVar("_Work")
 
 
 @dataclass(frozen=True, slots=True)
-class Trial:
+class LimitTrial:
     environment: EnvironmentName
     server: ServerSpec
     memory_bytes: int
@@ -48,26 +48,28 @@ class _Seen:
     memory_bytes: int = 0
 
 
-def try_all(context: ScenarioContext, trials: Sequence[Trial]) -> None:
+def try_all(context: ScenarioContext, trials: Sequence[LimitTrial]) -> None:
     """Test several servers in parallel, each with the limits of one environment after another."""
-    by_server: dict[str, list[Trial]] = {}
+    by_server: dict[str, list[LimitTrial]] = {}
     for trial in trials:
         by_server.setdefault(trial.server.name, []).append(trial)
 
-    def one_server(of_server: Sequence[Trial]) -> None:
+    def one_server(of_server: Sequence[LimitTrial]) -> None:
         for trial in of_server:
             _try(context, trial)
 
     _in_parallel(context, one_server, list(by_server.values()))
 
 
-def try_alone(context: ScenarioContext, trials: Sequence[Trial], command: Sequence[str], ready: Sequence[str]) -> None:
+def try_alone(
+    context: ScenarioContext, trials: Sequence[LimitTrial], command: Sequence[str], ready: Sequence[str]
+) -> None:
     """Test whether each server's image can start at all: run this command line in a container of its own.
 
     The trials run in parallel, because each container is restricted only by its own limits.
     """
 
-    def alone(trial: Trial) -> None:
+    def alone(trial: LimitTrial) -> None:
         limits = Limits(trial.memory_bytes, trial.cpu_cores)
         try:
             result = context.control.run_one_off(trial.server.name, command, limits, ready, READY_DEADLINE_S)
@@ -97,7 +99,7 @@ def _in_parallel(context: ScenarioContext, act: Callable[[_Work], None], works: 
             done.result()
 
 
-def _try(context: ScenarioContext, trial: Trial) -> None:
+def _try(context: ScenarioContext, trial: LimitTrial) -> None:
     ready = _probe(context, trial.server)
     name, seen = trial.server.name, _Seen()
     fault = Limited(name, trial.memory_bytes, trial.cpu_cores, ready)
@@ -149,7 +151,7 @@ def _usage(context: ScenarioContext, name: str) -> Usage | None:
         return None
 
 
-def _described(trial: Trial, seen: _Seen, began: Usage | None, ended: Usage | None) -> dict[str, Any]:
+def _described(trial: LimitTrial, seen: _Seen, began: Usage | None, ended: Usage | None) -> dict[str, Any]:
     periods = ended.periods - began.periods if began and ended else 0
     throttled = ended.throttled_periods - began.throttled_periods if began and ended else 0
     return {

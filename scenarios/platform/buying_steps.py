@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.documented.checks.journey import Step
+from sim.documented.checks.journey import JourneyStep
 
 CUSTOMER, OTHER, ADMIN = "customer", "other", "admin"
 NOBODY = "00000000-0000-4000-8000-000000000000"
@@ -10,10 +10,10 @@ SAGA_S = 20.0
 """The time an event's effects may take on a machine that runs fourteen services on two cores."""
 
 
-def product_steps(quantity: int = 10) -> tuple[Step, ...]:
+def product_steps(quantity: int = 10) -> tuple[JourneyStep, ...]:
     """The administrator creates a category and a product, and adds ``quantity`` items to its stock."""
     return (
-        Step(
+        JourneyStep(
             "add a category",
             "POST",
             "/api/products/categories",
@@ -21,7 +21,7 @@ def product_steps(quantity: int = 10) -> tuple[Step, ...]:
             ADMIN,
             body={"slug": "{slug}", "name": "Sim {mark}"},
         ),
-        Step(
+        JourneyStep(
             "add a product",
             "POST",
             "/api/products",
@@ -30,7 +30,7 @@ def product_steps(quantity: int = 10) -> tuple[Step, ...]:
             body={"sku": "{sku}", "name": "Sim {mark}", "category": "{slug}", "unit_price_cents": 1250},
             shows={"sku": "{sku}", "available": 0},
         ),
-        Step(
+        JourneyStep(
             "receive stock",
             "POST",
             "/api/products/{sku}/stock",
@@ -42,11 +42,11 @@ def product_steps(quantity: int = 10) -> tuple[Step, ...]:
     )
 
 
-WITHDRAW = Step("withdraw the product", "DELETE", "/api/products/{sku}", 204, ADMIN)
+WITHDRAW = JourneyStep("withdraw the product", "DELETE", "/api/products/{sku}", 204, ADMIN)
 
 
-def fill_basket(quantity: int = 2) -> Step:
-    return Step(
+def fill_basket(quantity: int = 2) -> JourneyStep:
+    return JourneyStep(
         "put it into the basket",
         "PUT",
         "/api/baskets/current/items/{sku}",
@@ -57,12 +57,12 @@ def fill_basket(quantity: int = 2) -> Step:
     )
 
 
-def save_address(country: str = "FR") -> Step:
+def save_address(country: str = "FR") -> JourneyStep:
     where = {
         "FR": {"line1": "12 rue de la Paix", "postal_code": "75002", "city": "Paris"},
         "AQ": {"line1": "Concordia Station", "city": "Dome C"},
     }
-    return Step(
+    return JourneyStep(
         "keep an address",
         "POST",
         "/api/addresses",
@@ -74,7 +74,7 @@ def save_address(country: str = "FR") -> Step:
     )
 
 
-CHECKOUT = Step(
+CHECKOUT = JourneyStep(
     "check out",
     "POST",
     "/api/orders/checkout",
@@ -85,7 +85,7 @@ CHECKOUT = Step(
     shows={"lines.0.sku": "{sku}", "total_cents": 2500, "state": "placed"},
     keeps={"order_id": "order_id"},
 )
-CONFIRMED = Step(
+CONFIRMED = JourneyStep(
     "the order is confirmed",
     "GET",
     "/api/orders/{order_id}",

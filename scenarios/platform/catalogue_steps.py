@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 
-from sim.documented.checks.journey import ANY, Step
+from sim.documented.checks.journey import ANY, JourneyStep
 
 from .buying_steps import ADMIN, CUSTOMER, SAGA_S, WITHDRAW, fill_basket, product_steps
 from .journey_runner import sign_in_steps
@@ -19,7 +19,7 @@ _PIXEL = base64.b64encode(
 PRODUCTS = (
     *sign_in_steps(CUSTOMER, ADMIN),
     *product_steps(),
-    Step(
+    JourneyStep(
         "the category again",
         "POST",
         "/api/products/categories",
@@ -27,7 +27,7 @@ PRODUCTS = (
         ADMIN,
         body={"slug": "{slug}", "name": "Sim {mark}"},
     ),
-    Step(
+    JourneyStep(
         "the SKU again",
         "POST",
         "/api/products",
@@ -35,7 +35,7 @@ PRODUCTS = (
         ADMIN,
         body={"sku": "{sku}", "name": "Another", "category": "{slug}", "unit_price_cents": 1},
     ),
-    Step(
+    JourneyStep(
         "a customer may not add products",
         "POST",
         "/api/products",
@@ -43,8 +43,8 @@ PRODUCTS = (
         CUSTOMER,
         body={"sku": "SIM-NO", "name": "No", "category": "{slug}", "unit_price_cents": 1},
     ),
-    Step("a stranger may not see stock", "GET", "/api/products/{sku}/stock", 401),
-    Step(
+    JourneyStep("a stranger may not see stock", "GET", "/api/products/{sku}/stock", 401),
+    JourneyStep(
         "lose more than there is",
         "POST",
         "/api/products/{sku}/stock",
@@ -52,10 +52,12 @@ PRODUCTS = (
         ADMIN,
         body={"change": -11, "reason": "lost"},
     ),
-    Step("a price below nothing", "PATCH", "/api/products/{sku}", 422, ADMIN, body={"unit_price_cents": -1}),
-    Step("anybody sees it", "GET", "/api/products/{sku}", 200, shows={"available": 10, "unit_price_cents": 1250}),
-    Step("anybody finds it", "GET", "/api/products?q={mark}", 200, shows={"items.0.sku": "{sku}"}, within_s=5.0),
-    Step(
+    JourneyStep("a price below nothing", "PATCH", "/api/products/{sku}", 422, ADMIN, body={"unit_price_cents": -1}),
+    JourneyStep(
+        "anybody sees it", "GET", "/api/products/{sku}", 200, shows={"available": 10, "unit_price_cents": 1250}
+    ),
+    JourneyStep("anybody finds it", "GET", "/api/products?q={mark}", 200, shows={"items.0.sku": "{sku}"}, within_s=5.0),
+    JourneyStep(
         "a new price",
         "PATCH",
         "/api/products/{sku}",
@@ -64,7 +66,7 @@ PRODUCTS = (
         body={"unit_price_cents": 1500, "version": 1},
         shows={"unit_price_cents": 1500},
     ),
-    Step(
+    JourneyStep(
         "a change that is out of date",
         "PATCH",
         "/api/products/{sku}",
@@ -72,7 +74,7 @@ PRODUCTS = (
         ADMIN,
         body={"unit_price_cents": 1, "version": 1},
     ),
-    Step(
+    JourneyStep(
         "the cache forgot the old price",
         "GET",
         "/api/products/{sku}",
@@ -80,7 +82,7 @@ PRODUCTS = (
         shows={"unit_price_cents": 1500},
         within_s=2.0,
     ),
-    Step(
+    JourneyStep(
         "add an image",
         "PUT",
         "/api/products/{sku}/images/front",
@@ -90,21 +92,23 @@ PRODUCTS = (
         shows={"url": ANY},
         keeps={"image_url": "url"},
     ),
-    Step("anybody sees the image", "GET", "{image_url}", 200, follows=True),
-    Step("a product that does not exist", "GET", "/api/products/SIM-NO-SUCH", 404),
+    JourneyStep("anybody sees the image", "GET", "{image_url}", 200, follows=True),
+    JourneyStep("a product that does not exist", "GET", "/api/products/SIM-NO-SUCH", 404),
     WITHDRAW,
-    Step("it is found no more", "GET", "/api/products?q={mark}", 200, shows={"items.#": 0}, within_s=10.0),
+    JourneyStep("it is found no more", "GET", "/api/products?q={mark}", 200, shows={"items.#": 0}, within_s=10.0),
 )
 
 BASKETS = (
     *sign_in_steps(CUSTOMER, ADMIN),
     *product_steps(),
-    Step("a stranger has no basket", "GET", "/api/baskets/current", 401),
-    Step("a new basket is empty", "GET", "/api/baskets/current", 200, CUSTOMER, shows={"lines": [], "total_cents": 0}),
+    JourneyStep("a stranger has no basket", "GET", "/api/baskets/current", 401),
+    JourneyStep(
+        "a new basket is empty", "GET", "/api/baskets/current", 200, CUSTOMER, shows={"lines": [], "total_cents": 0}
+    ),
     fill_basket(3),
-    Step("more than there are", "PUT", "/api/baskets/current/items/{sku}", 409, CUSTOMER, body={"quantity": 11}),
-    Step("none of it", "PUT", "/api/baskets/current/items/{sku}", 422, CUSTOMER, body={"quantity": 0}),
-    Step(
+    JourneyStep("more than there are", "PUT", "/api/baskets/current/items/{sku}", 409, CUSTOMER, body={"quantity": 11}),
+    JourneyStep("none of it", "PUT", "/api/baskets/current/items/{sku}", 422, CUSTOMER, body={"quantity": 0}),
+    JourneyStep(
         "of a product that does not exist",
         "PUT",
         "/api/baskets/current/items/SIM-NO-SUCH",
@@ -112,8 +116,8 @@ BASKETS = (
         CUSTOMER,
         body={"quantity": 1},
     ),
-    Step("a new price", "PATCH", "/api/products/{sku}", 200, ADMIN, body={"unit_price_cents": 2000}),
-    Step(
+    JourneyStep("a new price", "PATCH", "/api/products/{sku}", 200, ADMIN, body={"unit_price_cents": 2000}),
+    JourneyStep(
         "the basket follows the price",
         "GET",
         "/api/baskets/current",
@@ -122,9 +126,9 @@ BASKETS = (
         shows={"total_cents": 6000},
         within_s=SAGA_S,
     ),
-    Step("take it out", "DELETE", "/api/baskets/current/items/{sku}", 200, CUSTOMER, shows={"lines": []}),
+    JourneyStep("take it out", "DELETE", "/api/baskets/current/items/{sku}", 200, CUSTOMER, shows={"lines": []}),
     WITHDRAW,
-    Step(
+    JourneyStep(
         "what is not sold any more",
         "PUT",
         "/api/baskets/current/items/{sku}",

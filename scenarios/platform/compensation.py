@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.documented.checks.journey import ANY, AtMost, Step, SumsTo, judge_journey
+from sim.documented.checks.journey import ANY, AtMost, JourneyStep, SumsTo, judge_journey
 from sim.scenario import Scenario, ScenarioContext
 
 from .buying_steps import ADMIN, CUSTOMER, SAGA_S, WITHDRAW, fill_basket, product_steps, save_address
@@ -18,7 +18,7 @@ STEPS = (
     *product_steps(),
     save_address(_UNSERVED),
     fill_basket(),
-    Step(
+    JourneyStep(
         "check out",
         "POST",
         "/api/orders/checkout",
@@ -28,7 +28,7 @@ STEPS = (
         shows={"state": "placed"},
         keeps={"order_id": "order_id"},
     ),
-    Step(
+    JourneyStep(
         "the order is cancelled",
         "GET",
         "/api/orders/{order_id}",
@@ -37,8 +37,10 @@ STEPS = (
         shows={"state": "cancelled", "cancel_reason": ANY},
         within_s=SAGA_S,
     ),
-    Step("the stock is back", "GET", "/api/products/{sku}/stock", 200, ADMIN, shows=_STOCK_BACK, within_s=SAGA_S),
-    Step(
+    JourneyStep(
+        "the stock is back", "GET", "/api/products/{sku}/stock", 200, ADMIN, shows=_STOCK_BACK, within_s=SAGA_S
+    ),
+    JourneyStep(
         "the delivery was refused",
         "GET",
         "/api/deliveries/by-order/{order_id}",
@@ -46,7 +48,7 @@ STEPS = (
         CUSTOMER,
         shows={"state": "refused", "reason": ANY},
     ),
-    Step(
+    JourneyStep(
         "the customer was told, once",
         "GET",
         "/api/newsletters/messages?reference={order_id}",
@@ -57,8 +59,8 @@ STEPS = (
     ),
 )
 LATER = (
-    Step("and it stays so", "GET", "/api/products/{sku}/stock", 200, ADMIN, shows=_STOCK_BACK),
-    Step("the order too", "GET", "/api/orders/{order_id}", 200, CUSTOMER, shows={"state": "cancelled"}),
+    JourneyStep("and it stays so", "GET", "/api/products/{sku}/stock", 200, ADMIN, shows=_STOCK_BACK),
+    JourneyStep("the order too", "GET", "/api/orders/{order_id}", 200, CUSTOMER, shows={"state": "cancelled"}),
     WITHDRAW,
 )
 

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from sim.documented.checks.journey import ANY, Contains, Step
+from sim.documented.checks.journey import ANY, Contains, JourneyStep
 
 from .buying_steps import ADMIN, CUSTOMER, SAGA_S
 from .journey_runner import sign_in_steps
 
 MESSAGES_BROKER = (
     *sign_in_steps(CUSTOMER, ADMIN),
-    Step("a stranger sees no dead letters", "GET", "/api/messages-broker/dead-letters/messages-broker", 401),
-    Step("a customer neither", "GET", "/api/messages-broker/dead-letters/messages-broker", 403, CUSTOMER),
-    Step(
+    JourneyStep("a stranger sees no dead letters", "GET", "/api/messages-broker/dead-letters/messages-broker", 401),
+    JourneyStep("a customer neither", "GET", "/api/messages-broker/dead-letters/messages-broker", 403, CUSTOMER),
+    JourneyStep(
         "every service's queues",
         "GET",
         "/api/messages-broker/topology",
@@ -19,12 +19,12 @@ MESSAGES_BROKER = (
         ADMIN,
         shows={"items.#": ANY, "items.0.delivery_limit": 5},
     ),
-    Step("a service that does not exist", "GET", "/api/messages-broker/dead-letters/nobody", 404, ADMIN),
-    Step("how full they are", "GET", "/api/messages-broker/queues", 200, ADMIN, shows={"items.#": ANY}),
+    JourneyStep("a service that does not exist", "GET", "/api/messages-broker/dead-letters/nobody", 404, ADMIN),
+    JourneyStep("how full they are", "GET", "/api/messages-broker/queues", 200, ADMIN, shows={"items.#": ANY}),
 )
 # Before these steps an unintelligible message is published to the service's queue.
 MESSAGES_BROKER_DEAD = (
-    Step(
+    JourneyStep(
         "the dead letter is shown",
         "GET",
         "/api/messages-broker/dead-letters/messages-broker?limit=100",
@@ -33,7 +33,7 @@ MESSAGES_BROKER_DEAD = (
         shows={"items.*.message_id": Contains("{message_id}")},
         within_s=SAGA_S,
     ),
-    Step(
+    JourneyStep(
         "send it once more",
         "POST",
         "/api/messages-broker/dead-letters/messages-broker/requeue",
@@ -43,7 +43,7 @@ MESSAGES_BROKER_DEAD = (
         shows={"requeued": 1},
         within_s=5.0,
     ),
-    Step(
+    JourneyStep(
         "it died again",
         "GET",
         "/api/messages-broker/dead-letters/messages-broker?limit=100",

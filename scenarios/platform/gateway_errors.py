@@ -9,7 +9,7 @@ import threading
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.documented.checks.journey import Step, judge_journey
+from sim.documented.checks.journey import JourneyStep, judge_journey
 from sim.faults.pause import Pause
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
@@ -31,40 +31,41 @@ _MEGABYTE = 1_000_000
 
 BAD_REQUESTS = (
     *sign_in_steps(CUSTOMER, ADMIN),
-    Step("nothing there", "GET", "/api/nothing", 404),
-    Step("nothing below a service either", "GET", "/api/products/a/b/c", 404),
-    Step("what services ask each other is not published", "GET", "/api/auth/revocations", 404, CUSTOMER),
-    Step("a method the path does not know", "DELETE", "/api/auth/login", 405),
-    Step("without a token", "GET", "/api/orders", 401),
-    Step("without the permission", "GET", "/api/auth/users", 403, CUSTOMER),
-    Step("what is there already", "POST", "/api/auth/register", 409, body={
+    JourneyStep("nothing there", "GET", "/api/nothing", 404),
+    JourneyStep("nothing below a service either", "GET", "/api/products/a/b/c", 404),
+    JourneyStep("what services ask each other is not published", "GET", "/api/auth/revocations", 404, CUSTOMER),
+    JourneyStep("a method the path does not know", "DELETE", "/api/auth/login", 405),
+    JourneyStep("without a token", "GET", "/api/orders", 401),
+    JourneyStep("without the permission", "GET", "/api/auth/users", 403, CUSTOMER),
+    JourneyStep("what is there already", "POST", "/api/auth/register", 409, body={
         "email": "{customer_email}", "password": "{customer_password}", "name": "Again"}),
-    Step("JSON that says nothing of what it should", "POST", "/api/auth/login", 422, body={"email": 1}),
-    Step("planned", "POST", "/api/payments", 501, CUSTOMER, body={
+    JourneyStep("JSON that says nothing of what it should", "POST", "/api/auth/login", 422, body={"email": 1}),
+    JourneyStep("planned", "POST", "/api/payments", 501, CUSTOMER, body={
         "order_id": "00000000-0000-4000-8000-000000000000", "method": "card"}),
-    Step("ten megabytes", "POST", "/api/contacts", 413, content=b'{"name": "' + b"x" * 10 * _MEGABYTE + b'"}',
+    JourneyStep("ten megabytes", "POST", "/api/contacts", 413, content=b'{"name": "' + b"x" * 10 * _MEGABYTE + b'"}',
          headers={"Content-Type": "application/json"}),
 )  # fmt: skip
 TOKENS = (
-    Step("a token that is none", "GET", "/api/auth/me", 401, CUSTOMER, token="not-a-token"),  # noqa: S106 - not a token
-    Step("a forged signature", "GET", "/api/auth/me", 401, CUSTOMER, token="{forged}"),  # noqa: S106 - a placeholder
-    Step("claims changed after signing", "GET", "/api/auth/users", 401, CUSTOMER, token="{promoted}"),  # noqa: S106
-    Step("signed with nothing", "GET", "/api/auth/me", 401, CUSTOMER, token="{unsigned}"),  # noqa: S106 - a placeholder
-    Step("expired", "GET", "/api/auth/me", 401, CUSTOMER, token="{expired}"),  # noqa: S106 - a placeholder
-    Step("for another audience", "GET", "/api/auth/me", 401, CUSTOMER, token="{elsewhere}"),  # noqa: S106 - a placeholder
-    Step("from another issuer", "GET", "/api/auth/me", 401, CUSTOMER, token="{imposter}"),  # noqa: S106 - a placeholder
-    Step("the true one opens all the same", "GET", "/api/auth/me", 200, CUSTOMER),
+    JourneyStep("a token that is none", "GET", "/api/auth/me", 401, CUSTOMER, token="not-a-token"),  # noqa: S106 - not a token
+    JourneyStep("a forged signature", "GET", "/api/auth/me", 401, CUSTOMER, token="{forged}"),  # noqa: S106 - a placeholder
+    JourneyStep("claims changed after signing", "GET", "/api/auth/users", 401, CUSTOMER, token="{promoted}"),  # noqa: S106
+    JourneyStep("signed with nothing", "GET", "/api/auth/me", 401, CUSTOMER, token="{unsigned}"),  # noqa: S106 - a placeholder
+    JourneyStep("expired", "GET", "/api/auth/me", 401, CUSTOMER, token="{expired}"),  # noqa: S106 - a placeholder
+    JourneyStep("for another audience", "GET", "/api/auth/me", 401, CUSTOMER, token="{elsewhere}"),  # noqa: S106 - a placeholder
+    JourneyStep("from another issuer", "GET", "/api/auth/me", 401, CUSTOMER, token="{imposter}"),  # noqa: S106 - a placeholder
+    JourneyStep("the true one opens all the same", "GET", "/api/auth/me", 200, CUSTOMER),
 )
 SQL = (
     *product_steps(),
-    Step("SQL in a search", "GET", "/api/products?q={sql_quoted}", 200, shows={"items.#": 0}),
-    Step("SQL in a path", "GET", "/api/orders/{sql_quoted}", 404, CUSTOMER),
-    Step("SQL in a password", "POST", "/api/auth/login", 401, body={"email": "{customer_email}", "password": _SQL}),
-    Step("SQL in a form", "POST", "/api/contacts", 201, body={
+    JourneyStep("SQL in a search", "GET", "/api/products?q={sql_quoted}", 200, shows={"items.#": 0}),
+    JourneyStep("SQL in a path", "GET", "/api/orders/{sql_quoted}", 404, CUSTOMER),
+    JourneyStep("SQL in a password", "POST", "/api/auth/login", 401, body={
+        "email": "{customer_email}", "password": _SQL}),
+    JourneyStep("SQL in a form", "POST", "/api/contacts", 201, body={
         "name": _SQL, "email": "{customer_email}", "subject": _SQL, "message": _SQL}, keeps={"form_id": "form_id"}),
-    Step("it is kept as it was said", "GET", "/api/contacts/{form_id}", 200, ADMIN,
+    JourneyStep("it is kept as it was said", "GET", "/api/contacts/{form_id}", 200, ADMIN,
          shows={"name": _SQL, "subject": _SQL, "message": _SQL}),
-    Step("nothing was dropped", "GET", "/api/auth/me", 200, CUSTOMER, shows={"email": "{customer_email}"}),
+    JourneyStep("nothing was dropped", "GET", "/api/auth/me", 200, CUSTOMER, shows={"email": "{customer_email}"}),
     WITHDRAW,
 )  # fmt: skip
 STEPS = (*BAD_REQUESTS, *TOKENS, *SQL)
@@ -119,7 +120,7 @@ def _paused_service(context: ScenarioContext, runner: JourneyRunner) -> None:
     runner.run([BACK])
 
 
-BACK = Step("the silent service answers again", "GET", "/api/questions?limit=1", 200, within_s=_BACK_S)
+BACK = JourneyStep("the silent service answers again", "GET", "/api/questions?limit=1", 200, within_s=_BACK_S)
 
 
 def _record(context: ScenarioContext, op: str, reply: HttpReply) -> None:

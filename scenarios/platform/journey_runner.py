@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sim.checks import operations as ops
-from sim.documented.checks.journey import ANONYMOUS, Step, differences, filled, found
+from sim.documented.checks.journey import ANONYMOUS, JourneyStep, differences, filled, found
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.protocols.http_protocol import HttpReply
@@ -19,14 +19,14 @@ _POLL_S = 0.1
 _RECORDED_BODY_BYTES = 160
 
 
-def sign_in_steps(*actors: str) -> tuple[Step, ...]:
+def sign_in_steps(*actors: str) -> tuple[JourneyStep, ...]:
     """The steps with which each actor registers and signs in; they are part of the journey."""
-    steps: list[Step] = []
+    steps: list[JourneyStep] = []
     for actor in actors:
         login = {"email": f"{{{actor}_email}}", "password": f"{{{actor}_password}}"}
         if actor != ADMIN:
             steps.append(
-                Step(
+                JourneyStep(
                     f"register {actor}",
                     "POST",
                     REGISTER,
@@ -35,7 +35,9 @@ def sign_in_steps(*actors: str) -> tuple[Step, ...]:
                     keeps={f"{actor}_id": "user_id"},
                 )
             )
-        steps.append(Step(f"sign {actor} in", "POST", LOGIN, 200, body=login, hides={f"{actor}_token": "access_token"}))
+        steps.append(
+            JourneyStep(f"sign {actor} in", "POST", LOGIN, 200, body=login, hides={f"{actor}_token": "access_token"})
+        )
     return tuple(steps)
 
 
@@ -59,7 +61,7 @@ class JourneyRunner:
         self.memory |= names
         self.context.record(ops.NAMES, self.context.servers.gateway().name, Outcome.OK, **names)
 
-    def run(self, steps: Sequence[Step]) -> None:
+    def run(self, steps: Sequence[JourneyStep]) -> None:
         """Run all steps in order. A step is skipped if it needs a value that an earlier step did not provide."""
         gateway = self.context.servers.gateway().name
         self.context.record(ops.INTENT, gateway, Outcome.OK, tries=[step.name for step in steps])
@@ -69,7 +71,7 @@ class JourneyRunner:
             except KeyError:
                 continue
 
-    def _take(self, step: Step) -> None:
+    def _take(self, step: JourneyStep) -> None:
         ends_s = self.context.clock.now_s() + step.within_s
         while True:
             reply = self.ask(step, uuid.uuid4().hex)
@@ -82,7 +84,7 @@ class JourneyRunner:
             self.context.clock.sleep_s(_POLL_S)
         self._write(step, reply, seen)
 
-    def _write(self, step: Step, reply: HttpReply, seen: Mapping[str, Any]) -> None:
+    def _write(self, step: JourneyStep, reply: HttpReply, seen: Mapping[str, Any]) -> None:
         document = reply.document()
         kept = {name: found(document, place) for name, place in step.keeps.items()}
         hidden = {name: found(document, place) for name, place in step.hides.items()}
@@ -104,7 +106,7 @@ class JourneyRunner:
             latency_s=round(reply.latency_s, 4),
         )
 
-    def ask(self, step: Step, key: str = "") -> HttpReply:
+    def ask(self, step: JourneyStep, key: str = "") -> HttpReply:
         """Send a step's request. Raises KeyError when it needs a value that was not kept."""
         gateway = self.context.servers.gateway()
         path = str(filled(step.path, self.memory))

@@ -8,7 +8,7 @@ from contextlib import closing
 from functools import partial
 from typing import Any
 
-from sim.documented.checks.journey import Step, judge_journey
+from sim.documented.checks.journey import JourneyStep, judge_journey
 from sim.scenario import Scenario, ScenarioContext
 from sim.services.contract.queues import dead_letter_queue
 from sim.topology.plan.model import ServerKind
@@ -39,7 +39,7 @@ def start_journey(context: ScenarioContext) -> JourneyRunner:
     return runner
 
 
-def asked_services(steps: Iterable[Step]) -> Iterator[str]:
+def asked_services(steps: Iterable[JourneyStep]) -> Iterator[str]:
     """The keys of the services whose routes the steps call."""
     return (step.path.split("/")[2].partition("?")[0] for step in steps if step.path.startswith("/api/"))
 
@@ -89,7 +89,7 @@ def _messages_broker(context: ScenarioContext) -> None:
 def _journey(
     service: str,
     claim: str,
-    *steps: Step,
+    *steps: JourneyStep,
     run: Callable[[ScenarioContext], None] | None = None,
     needs: Sequence[ServerKind] = (),
     orders: bool = False,

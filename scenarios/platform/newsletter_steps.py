@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from sim.documented.checks.journey import Step
+from sim.documented.checks.journey import JourneyStep
 
 from .buying_steps import ADMIN, CUSTOMER, SAGA_S
 from .journey_runner import sign_in_steps
 
 NEWSLETTERS = (
     *sign_in_steps(CUSTOMER, ADMIN),
-    Step("ask for the newsletter", "POST", "/api/newsletters/subscribers", 200, body={"email": "{other_email}"}),
-    Step("for nobody", "POST", "/api/newsletters/subscribers", 422, body={"email": "nobody"}),
-    Step(
+    JourneyStep("ask for the newsletter", "POST", "/api/newsletters/subscribers", 200, body={"email": "{other_email}"}),
+    JourneyStep("for nobody", "POST", "/api/newsletters/subscribers", 422, body={"email": "nobody"}),
+    JourneyStep(
         "it is not confirmed yet",
         "GET",
         "/api/newsletters/subscribers?email={other_email}",
@@ -20,9 +20,9 @@ NEWSLETTERS = (
         shows={"items.*.state": ["pending"]},
         within_s=SAGA_S,
     ),
-    Step("a customer may not see who", "GET", "/api/newsletters/subscribers", 403, CUSTOMER),
-    Step("a stranger neither", "GET", "/api/newsletters/subscribers", 401),
-    Step(
+    JourneyStep("a customer may not see who", "GET", "/api/newsletters/subscribers", 403, CUSTOMER),
+    JourneyStep("a stranger neither", "GET", "/api/newsletters/subscribers", 401),
+    JourneyStep(
         "the mail that asks to confirm",
         "GET",
         "/api/newsletters/messages?email={other_email}",
@@ -32,7 +32,7 @@ NEWSLETTERS = (
         hides={"mail": "items.0.text"},
         within_s=SAGA_S,
     ),
-    Step(
+    JourneyStep(
         "confirm with a token that is none",
         "POST",
         "/api/newsletters/subscribers/confirm",
@@ -42,7 +42,7 @@ NEWSLETTERS = (
 )
 # The token is taken from the e-mail.
 NEWSLETTERS_CONFIRMED = (
-    Step(
+    JourneyStep(
         "confirm",
         "POST",
         "/api/newsletters/subscribers/confirm",
@@ -50,7 +50,7 @@ NEWSLETTERS_CONFIRMED = (
         body={"token": "{token}"},
         shows={"state": "confirmed"},
     ),
-    Step(
+    JourneyStep(
         "it is confirmed",
         "GET",
         "/api/newsletters/subscribers?email={other_email}",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.documented.checks.journey import ANY, Step
+from sim.documented.checks.journey import ANY, JourneyStep
 
 from .buying_steps import (
     ADMIN,
@@ -23,15 +23,15 @@ ORDERS = (
     *sign_in_steps(CUSTOMER, OTHER, ADMIN),
     *product_steps(),
     save_address(),
-    Step(
+    JourneyStep(
         "check out an empty basket", "POST", "/api/orders/checkout", 409, CUSTOMER, body={"address_id": "{address_id}"}
     ),
     fill_basket(),
-    Step(
+    JourneyStep(
         "to an address that is not theirs", "POST", "/api/orders/checkout", 422, CUSTOMER, body={"address_id": NOBODY}
     ),
     CHECKOUT,
-    Step(
+    JourneyStep(
         "the same call again is the same order",
         "POST",
         "/api/orders/checkout",
@@ -42,14 +42,16 @@ ORDERS = (
         shows={"order_id": "{order_id}"},
     ),
     CONFIRMED,
-    Step("it is listed once", "GET", "/api/orders", 200, CUSTOMER, shows={"items.*.order_id": ["{order_id}"]}),
-    Step("somebody else's does not exist", "GET", "/api/orders/{order_id}", 404, OTHER),
-    Step("a stranger's neither", "GET", "/api/orders/{order_id}", 401),
-    Step(
+    JourneyStep("it is listed once", "GET", "/api/orders", 200, CUSTOMER, shows={"items.*.order_id": ["{order_id}"]}),
+    JourneyStep("somebody else's does not exist", "GET", "/api/orders/{order_id}", 404, OTHER),
+    JourneyStep("a stranger's neither", "GET", "/api/orders/{order_id}", 401),
+    JourneyStep(
         "a customer may not move it", "POST", "/api/orders/{order_id}/state", 403, CUSTOMER, body={"state": "shipped"}
     ),
-    Step("staff may not close it yet", "POST", "/api/orders/{order_id}/state", 409, ADMIN, body={"state": "closed"}),
-    Step(
+    JourneyStep(
+        "staff may not close it yet", "POST", "/api/orders/{order_id}/state", 409, ADMIN, body={"state": "closed"}
+    ),
+    JourneyStep(
         "the stock is sold",
         "GET",
         "/api/products/{sku}/stock",
@@ -58,8 +60,10 @@ ORDERS = (
         shows={"on_hand": 8, "reserved": 0},
         within_s=SAGA_S,
     ),
-    Step("cancel it", "POST", "/api/orders/{order_id}/cancel", 200, CUSTOMER, body={}, shows={"state": "cancelled"}),
-    Step(
+    JourneyStep(
+        "cancel it", "POST", "/api/orders/{order_id}/cancel", 200, CUSTOMER, body={}, shows={"state": "cancelled"}
+    ),
+    JourneyStep(
         "the stock is back",
         "GET",
         "/api/products/{sku}/stock",
@@ -68,7 +72,7 @@ ORDERS = (
         shows={"on_hand": 10, "reserved": 0},
         within_s=SAGA_S,
     ),
-    Step(
+    JourneyStep(
         "the delivery is cancelled",
         "GET",
         "/api/deliveries/by-order/{order_id}",
@@ -87,7 +91,7 @@ DELIVERIES = (
     fill_basket(),
     CHECKOUT,
     CONFIRMED,
-    Step(
+    JourneyStep(
         "the delivery of the order",
         "GET",
         "/api/deliveries/by-order/{order_id}",
@@ -96,16 +100,16 @@ DELIVERIES = (
         shows={"state": "created", "tracking_code": ANY, "lines.0.quantity": 2},
         keeps={"delivery_id": "delivery_id", "code": "tracking_code"},
     ),
-    Step(
+    JourneyStep(
         "anybody with the code sees where it is, and not whose",
         "GET",
         "/api/deliveries/tracking/{code}",
         200,
         shows={"state": "created", "country": "FR", "destination": None, "user_id": None},
     ),
-    Step("a code that does not exist", "GET", "/api/deliveries/tracking/NOSUCHCODE", 404),
-    Step("somebody else's does not exist", "GET", "/api/deliveries/{delivery_id}", 404, OTHER),
-    Step(
+    JourneyStep("a code that does not exist", "GET", "/api/deliveries/tracking/NOSUCHCODE", 404),
+    JourneyStep("somebody else's does not exist", "GET", "/api/deliveries/{delivery_id}", 404, OTHER),
+    JourneyStep(
         "a customer may not move it",
         "POST",
         "/api/deliveries/{delivery_id}/events",
@@ -113,7 +117,7 @@ DELIVERIES = (
         CUSTOMER,
         body={"state": "shipped"},
     ),
-    Step(
+    JourneyStep(
         "it is shipped",
         "POST",
         "/api/deliveries/{delivery_id}/events",
@@ -122,7 +126,7 @@ DELIVERIES = (
         body={"state": "shipped", "location": "Lyon"},
         shows={"state": "shipped"},
     ),
-    Step(
+    JourneyStep(
         "it cannot be shipped twice",
         "POST",
         "/api/deliveries/{delivery_id}/events",
@@ -130,8 +134,10 @@ DELIVERIES = (
         ADMIN,
         body={"state": "shipped"},
     ),
-    Step("to nowhere known", "POST", "/api/deliveries/{delivery_id}/events", 422, ADMIN, body={"state": "vanished"}),
-    Step(
+    JourneyStep(
+        "to nowhere known", "POST", "/api/deliveries/{delivery_id}/events", 422, ADMIN, body={"state": "vanished"}
+    ),
+    JourneyStep(
         "the order knows", "GET", "/api/orders/{order_id}", 200, CUSTOMER, shows={"state": "shipped"}, within_s=SAGA_S
     ),
     WITHDRAW,

@@ -20,7 +20,7 @@ _TEMPORARY = frozenset({429, 502, 503, 504})
 
 
 @dataclass(frozen=True, slots=True)
-class Login:
+class ShopLogin:
     """An e-mail address and a password: random for a customer, from the stack's settings for the administrator."""
 
     email: str
@@ -35,7 +35,7 @@ class Shopper:
     """
 
     gateway: HttpGateway
-    login: Login
+    login: ShopLogin
     address: str
     user_id: str = ""
     token: str = field(default="", repr=False)
@@ -78,8 +78,8 @@ def patiently(context: ScenarioContext, what: str, send: Callable[[], HttpReply]
     return repeat(context, what, send, why_again, most=int(_PATIENCE_S / _PAUSE_S), pause_s=_PAUSE_S)
 
 
-def new_login(context: ScenarioContext) -> Login:
-    return Login(f"shopper-{context.rng.getrandbits(48):012x}@example.com", secrets.token_urlsafe(18))
+def new_login(context: ScenarioContext) -> ShopLogin:
+    return ShopLogin(f"shopper-{context.rng.getrandbits(48):012x}@example.com", secrets.token_urlsafe(18))
 
 
 def address(context: ScenarioContext) -> str:
@@ -92,8 +92,8 @@ def new_trace(context: ScenarioContext) -> tuple[str, str]:
     return f"{context.rng.getrandbits(128) | 1:032x}", f"{context.rng.getrandbits(64) | 1:016x}"
 
 
-def administrator(context: ScenarioContext) -> Login:
-    return Login(*context.administrator())
+def administrator(context: ScenarioContext) -> ShopLogin:
+    return ShopLogin(*context.administrator())
 
 
 def enrol(context: ScenarioContext, gateway: HttpGateway | None = None, *, stays: bool = False) -> Shopper:
@@ -107,7 +107,7 @@ def enrol(context: ScenarioContext, gateway: HttpGateway | None = None, *, stays
 
 def sign_in(
     context: ScenarioContext,
-    login: Login,
+    login: ShopLogin,
     gateway: HttpGateway | None = None,
     *,
     user_id: str = "",

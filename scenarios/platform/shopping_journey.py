@@ -6,7 +6,7 @@ import json
 from collections.abc import Mapping
 
 from sim.checks import operations as ops
-from sim.documented.checks.journey import ANY, Contains, Step, judge_journey
+from sim.documented.checks.journey import ANY, Contains, JourneyStep, judge_journey
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
@@ -35,14 +35,14 @@ _LOGS_S = 10.0
 BEFORE = (
     *sign_in_steps(CUSTOMER, ADMIN),
     *product_steps(),
-    Step(
+    JourneyStep(
         "browse", "GET", "/api/products?category={slug}", 200, CUSTOMER, shows={"items.*.sku": ["{sku}"]}, within_s=5.0
     ),
-    Step("look at it", "GET", "/api/products/{sku}", 200, CUSTOMER, shows={"available": 10}),
+    JourneyStep("look at it", "GET", "/api/products/{sku}", 200, CUSTOMER, shows={"available": 10}),
     fill_basket(),
     save_address(),
 )
-TRACED = Step(
+TRACED = JourneyStep(
     CHECKOUT.name,
     CHECKOUT.method,
     CHECKOUT.path,
@@ -54,7 +54,7 @@ TRACED = Step(
     keeps=CHECKOUT.keeps,
 )
 AFTER = (
-    Step(
+    JourneyStep(
         "every step of the saga is done",
         "GET",
         "/api/orders/{order_id}",
@@ -68,8 +68,10 @@ AFTER = (
         },
         within_s=SAGA_S,
     ),
-    Step("the basket is empty", "GET", "/api/baskets/current", 200, CUSTOMER, shows={"lines": []}, within_s=SAGA_S),
-    Step(
+    JourneyStep(
+        "the basket is empty", "GET", "/api/baskets/current", 200, CUSTOMER, shows={"lines": []}, within_s=SAGA_S
+    ),
+    JourneyStep(
         "the parcel is known",
         "GET",
         "/api/deliveries/by-order/{order_id}",
@@ -78,7 +80,7 @@ AFTER = (
         shows={"state": "created", "tracking_code": ANY},
         keeps={"delivery_id": "delivery_id"},
     ),
-    Step(
+    JourneyStep(
         "the mail is written",
         "GET",
         "/api/newsletters/messages?reference={order_id}",
@@ -88,7 +90,7 @@ AFTER = (
         within_s=SAGA_S,
     ),
     *(
-        Step(
+        JourneyStep(
             f"it is {state}",
             "POST",
             "/api/deliveries/{delivery_id}/events",
@@ -99,7 +101,7 @@ AFTER = (
         )
         for state in ("shipped", "in-transit", "delivered")
     ),
-    Step(
+    JourneyStep(
         "the order is delivered",
         "GET",
         "/api/orders/{order_id}",
@@ -108,7 +110,7 @@ AFTER = (
         shows={"state": "delivered"},
         within_s=SAGA_S,
     ),
-    Step(
+    JourneyStep(
         "a ticket about it",
         "POST",
         "/api/sav",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.documented.checks.journey import Step
+from sim.documented.checks.journey import JourneyStep
 
 from .buying_steps import ADMIN, CUSTOMER, NOBODY, OTHER, SAGA_S
 from .journey_runner import sign_in_steps
@@ -11,14 +11,14 @@ SITE = {"name": "Sim {mark}", "locale": "fr-FR", "currency": "EUR", "hosts": ["{
 
 WEBSITES = (
     *sign_in_steps(CUSTOMER, ADMIN),
-    Step("a site", "PUT", "/api/websites/{slug}", 201, ADMIN, body=SITE, shows={"site": "{slug}"}),
-    Step("anybody sees it", "GET", "/api/websites/{slug}", 200, shows={"currency": "EUR", "maintenance": False}),
-    Step("by its host", "GET", "/api/websites/by-host/{slug}.example.com", 200, shows={"site": "{slug}"}),
-    Step("another site with its host", "PUT", "/api/websites/{slug}-2", 409, ADMIN, body=SITE),
-    Step("a customer may not", "PUT", "/api/websites/{slug}", 403, CUSTOMER, body=SITE),
-    Step("a stranger may not", "PUT", "/api/websites/{slug}", 401, body=SITE),
-    Step("a currency that is none", "PATCH", "/api/websites/{slug}", 422, ADMIN, body={"currency": "euro"}),
-    Step(
+    JourneyStep("a site", "PUT", "/api/websites/{slug}", 201, ADMIN, body=SITE, shows={"site": "{slug}"}),
+    JourneyStep("anybody sees it", "GET", "/api/websites/{slug}", 200, shows={"currency": "EUR", "maintenance": False}),
+    JourneyStep("by its host", "GET", "/api/websites/by-host/{slug}.example.com", 200, shows={"site": "{slug}"}),
+    JourneyStep("another site with its host", "PUT", "/api/websites/{slug}-2", 409, ADMIN, body=SITE),
+    JourneyStep("a customer may not", "PUT", "/api/websites/{slug}", 403, CUSTOMER, body=SITE),
+    JourneyStep("a stranger may not", "PUT", "/api/websites/{slug}", 401, body=SITE),
+    JourneyStep("a currency that is none", "PATCH", "/api/websites/{slug}", 422, ADMIN, body={"currency": "euro"}),
+    JourneyStep(
         "close for maintenance",
         "PATCH",
         "/api/websites/{slug}",
@@ -27,16 +27,18 @@ WEBSITES = (
         body={"maintenance": True},
         shows={"maintenance": True},
     ),
-    Step("everybody knows at once", "GET", "/api/websites/{slug}", 200, shows={"maintenance": True}, within_s=2.0),
-    Step("remove it", "DELETE", "/api/websites/{slug}", 204, ADMIN),
-    Step("it is gone", "GET", "/api/websites/{slug}", 404, within_s=2.0),
+    JourneyStep(
+        "everybody knows at once", "GET", "/api/websites/{slug}", 200, shows={"maintenance": True}, within_s=2.0
+    ),
+    JourneyStep("remove it", "DELETE", "/api/websites/{slug}", 204, ADMIN),
+    JourneyStep("it is gone", "GET", "/api/websites/{slug}", 404, within_s=2.0),
 )
 
 FILE = b"what is wrong with it, in words"
 SAV = (
     *sign_in_steps(CUSTOMER, OTHER, ADMIN),
-    Step("a stranger opens none", "POST", "/api/sav", 401, body={"subject": "S", "message": "M"}),
-    Step(
+    JourneyStep("a stranger opens none", "POST", "/api/sav", 401, body={"subject": "S", "message": "M"}),
+    JourneyStep(
         "open a ticket",
         "POST",
         "/api/sav",
@@ -46,10 +48,10 @@ SAV = (
         shows={"state": "open", "messages.#": 1},
         keeps={"ticket_id": "ticket_id"},
     ),
-    Step("a ticket about nothing", "POST", "/api/sav", 422, CUSTOMER, body={"subject": "", "message": "M"}),
-    Step("somebody else's does not exist", "GET", "/api/sav/{ticket_id}", 404, OTHER),
-    Step("a customer may not move it", "PATCH", "/api/sav/{ticket_id}", 403, CUSTOMER, body={"state": "closed"}),
-    Step(
+    JourneyStep("a ticket about nothing", "POST", "/api/sav", 422, CUSTOMER, body={"subject": "", "message": "M"}),
+    JourneyStep("somebody else's does not exist", "GET", "/api/sav/{ticket_id}", 404, OTHER),
+    JourneyStep("a customer may not move it", "PATCH", "/api/sav/{ticket_id}", 403, CUSTOMER, body={"state": "closed"}),
+    JourneyStep(
         "staff answer",
         "POST",
         "/api/sav/{ticket_id}/messages",
@@ -58,7 +60,7 @@ SAV = (
         body={"message": "Have you tried turning it off?"},
         shows={"author": "staff"},
     ),
-    Step(
+    JourneyStep(
         "it waits for the customer",
         "GET",
         "/api/sav/{ticket_id}",
@@ -66,7 +68,7 @@ SAV = (
         CUSTOMER,
         shows={"state": "pending", "messages.#": 2},
     ),
-    Step(
+    JourneyStep(
         "announce a file",
         "POST",
         "/api/sav/{ticket_id}/attachments",
@@ -77,15 +79,15 @@ SAV = (
         keeps={"attachment_id": "attachment.attachment_id"},
         hides={"upload_url": "url"},
     ),
-    Step(
+    JourneyStep(
         "complete it before it is there",
         "POST",
         "/api/sav/{ticket_id}/attachments/{attachment_id}/complete",
         409,
         CUSTOMER,
     ),
-    Step("upload it", "PUT", "{upload_url}", 200, follows=True, content=FILE, content_type="text/plain"),
-    Step(
+    JourneyStep("upload it", "PUT", "{upload_url}", 200, follows=True, content=FILE, content_type="text/plain"),
+    JourneyStep(
         "complete it",
         "POST",
         "/api/sav/{ticket_id}/attachments/{attachment_id}/complete",
@@ -93,7 +95,7 @@ SAV = (
         CUSTOMER,
         shows={"stored": True},
     ),
-    Step(
+    JourneyStep(
         "ask for it",
         "GET",
         "/api/sav/{ticket_id}/attachments/{attachment_id}",
@@ -102,14 +104,14 @@ SAV = (
         shows={"attachment.size_bytes": len(FILE)},
         hides={"download_url": "url"},
     ),
-    Step("fetch it", "GET", "{download_url}", 200, follows=True),
-    Step("somebody else may not", "GET", "/api/sav/{ticket_id}/attachments/{attachment_id}", 404, OTHER),
+    JourneyStep("fetch it", "GET", "{download_url}", 200, follows=True),
+    JourneyStep("somebody else may not", "GET", "/api/sav/{ticket_id}/attachments/{attachment_id}", 404, OTHER),
 )
 # ``bare_url`` is the attachment's URL without its signature, which others could guess.
 SAV_CLOSED = (
-    Step("without a signature the bucket is closed", "GET", "{bare_url}", 403, follows=True),
-    Step("close the ticket", "PATCH", "/api/sav/{ticket_id}", 200, ADMIN, body={"state": "closed"}),
-    Step(
+    JourneyStep("without a signature the bucket is closed", "GET", "{bare_url}", 403, follows=True),
+    JourneyStep("close the ticket", "PATCH", "/api/sav/{ticket_id}", 200, ADMIN, body={"state": "closed"}),
+    JourneyStep(
         "a closed ticket takes no more", "POST", "/api/sav/{ticket_id}/messages", 409, CUSTOMER, body={"message": "!"}
     ),
 )
@@ -123,12 +125,14 @@ FORM = {
 }
 CONTACTS = (
     *sign_in_steps(CUSTOMER, ADMIN),
-    Step("send a form", "POST", "/api/contacts", 201, body=FORM, shows={"state": "open"}, keeps={"form_id": "form_id"}),
-    Step("a form from nowhere", "POST", "/api/contacts", 422, body={**FORM, "email": "nowhere"}),
-    Step("a stranger may not read it", "GET", "/api/contacts/{form_id}", 401),
-    Step("a customer neither", "GET", "/api/contacts/{form_id}", 403, CUSTOMER),
-    Step("staff may", "GET", "/api/contacts/{form_id}", 200, ADMIN, shows={"subject": "Sim {mark}"}),
-    Step(
+    JourneyStep(
+        "send a form", "POST", "/api/contacts", 201, body=FORM, shows={"state": "open"}, keeps={"form_id": "form_id"}
+    ),
+    JourneyStep("a form from nowhere", "POST", "/api/contacts", 422, body={**FORM, "email": "nowhere"}),
+    JourneyStep("a stranger may not read it", "GET", "/api/contacts/{form_id}", 401),
+    JourneyStep("a customer neither", "GET", "/api/contacts/{form_id}", 403, CUSTOMER),
+    JourneyStep("staff may", "GET", "/api/contacts/{form_id}", 200, ADMIN, shows={"subject": "Sim {mark}"}),
+    JourneyStep(
         "it became a ticket",
         "GET",
         "/api/sav?email={other_email}",
@@ -137,7 +141,7 @@ CONTACTS = (
         shows={"items.*.subject": ["Sim {mark}"]},
         within_s=SAGA_S,
     ),
-    Step(
+    JourneyStep(
         "and its sender was told",
         "GET",
         "/api/newsletters/messages?reference={form_id}",
@@ -146,7 +150,7 @@ CONTACTS = (
         shows={"items.*.email": ["{other_email}"]},
         within_s=SAGA_S,
     ),
-    Step(
+    JourneyStep(
         "answered",
         "PATCH",
         "/api/contacts/{form_id}",
@@ -155,7 +159,7 @@ CONTACTS = (
         body={"state": "answered"},
         shows={"state": "answered"},
     ),
-    Step("a form that does not exist", "GET", f"/api/contacts/{NOBODY}", 404, ADMIN),
+    JourneyStep("a form that does not exist", "GET", f"/api/contacts/{NOBODY}", 404, ADMIN),
 )
 
 _QUESTION = {
@@ -167,7 +171,7 @@ _QUESTION = {
 }
 QUESTIONS = (
     *sign_in_steps(CUSTOMER, ADMIN),
-    Step(
+    JourneyStep(
         "add a question",
         "POST",
         "/api/questions",
@@ -177,12 +181,16 @@ QUESTIONS = (
         shows={"helpful": 0},
         keeps={"question_id": "question_id"},
     ),
-    Step("the slug again", "POST", "/api/questions", 409, ADMIN, body=_QUESTION),
-    Step("a question without an answer", "POST", "/api/questions", 422, ADMIN, body={"slug": "a", "category": "sim"}),
-    Step("a customer may not", "POST", "/api/questions", 403, CUSTOMER, body=_QUESTION),
-    Step("anybody finds it", "GET", "/api/questions?q={mark}", 200, shows={"items.*.slug": ["{slug}"]}, within_s=5.0),
-    Step("a stranger has no vote", "POST", "/api/questions/{question_id}/votes", 401, body={"helpful": True}),
-    Step(
+    JourneyStep("the slug again", "POST", "/api/questions", 409, ADMIN, body=_QUESTION),
+    JourneyStep(
+        "a question without an answer", "POST", "/api/questions", 422, ADMIN, body={"slug": "a", "category": "sim"}
+    ),
+    JourneyStep("a customer may not", "POST", "/api/questions", 403, CUSTOMER, body=_QUESTION),
+    JourneyStep(
+        "anybody finds it", "GET", "/api/questions?q={mark}", 200, shows={"items.*.slug": ["{slug}"]}, within_s=5.0
+    ),
+    JourneyStep("a stranger has no vote", "POST", "/api/questions/{question_id}/votes", 401, body={"helpful": True}),
+    JourneyStep(
         "it helped",
         "POST",
         "/api/questions/{question_id}/votes",
@@ -191,7 +199,7 @@ QUESTIONS = (
         body={"helpful": True},
         shows={"helpful": 1, "unhelpful": 0},
     ),
-    Step(
+    JourneyStep(
         "it did not, after all",
         "POST",
         "/api/questions/{question_id}/votes",
@@ -200,14 +208,16 @@ QUESTIONS = (
         body={"helpful": False},
         shows={"helpful": 0, "unhelpful": 1},
     ),
-    Step("remove it", "DELETE", "/api/questions/{question_id}", 204, ADMIN),
-    Step("it is gone", "GET", "/api/questions/{question_id}", 404),
+    JourneyStep("remove it", "DELETE", "/api/questions/{question_id}", 204, ADMIN),
+    JourneyStep("it is gone", "GET", "/api/questions/{question_id}", 404),
 )
 
 PAYMENTS = (
     *sign_in_steps(CUSTOMER),
-    Step("a stranger pays nothing", "POST", "/api/payments", 401, body={"order_id": NOBODY, "method": "card"}),
-    Step("payments are planned", "POST", "/api/payments", 501, CUSTOMER, body={"order_id": NOBODY, "method": "card"}),
-    Step("and none is there", "GET", f"/api/payments/{NOBODY}", 501, CUSTOMER),
-    Step("refunds are for staff", "POST", f"/api/payments/{NOBODY}/refund", 403, CUSTOMER),
+    JourneyStep("a stranger pays nothing", "POST", "/api/payments", 401, body={"order_id": NOBODY, "method": "card"}),
+    JourneyStep(
+        "payments are planned", "POST", "/api/payments", 501, CUSTOMER, body={"order_id": NOBODY, "method": "card"}
+    ),
+    JourneyStep("and none is there", "GET", f"/api/payments/{NOBODY}", 501, CUSTOMER),
+    JourneyStep("refunds are for staff", "POST", f"/api/payments/{NOBODY}/refund", 403, CUSTOMER),
 )

@@ -13,7 +13,7 @@ from sim.load.writing import Entries, writing
 from sim.scenario import ScenarioContext
 
 from ..failover.broker.broker_drills import wait, wait_for_confirms, wait_under_load
-from ..failover.durability import Load, StorageServer, recover, take_inventory
+from ..failover.durability import DrillLoad, StorageServer, recover, take_inventory
 from .checks.cluster_drill import AFTER, BEFORE, LEAST_WRITES, ClusterPromise, Writes
 
 _COMPLETE_DEADLINE_S = 120.0
@@ -26,7 +26,7 @@ def disrupt_under_load(
     context: ScenarioContext,
     cluster: StorageServer,
     promise: ClusterPromise,
-    load: Load,
+    load: DrillLoad,
     *,
     fault: Callable[[], Fault],
     meanwhile: Callable[[], None] = lambda: None,

@@ -21,7 +21,7 @@ from sim.load.writing import Entries, put, writing
 from sim.scenario import Scenario, ScenarioContext
 
 from ..failover.broker.broker_drills import wait, wait_for_confirms
-from ..failover.durability import Load, StorageServer, take_inventory
+from ..failover.durability import DrillLoad, StorageServer, take_inventory
 from .checks import mysql_cluster as checks
 from .checks.cluster_drill import BEFORE, Check, ClusterPromise, judge_cluster
 from .checks.mysql_cluster import DURING, FAILS_OVER, REFUSES
@@ -37,7 +37,7 @@ from .mysql_ledger import (
 )
 
 _TABLE, _DIRECT_TABLE = "sim_cluster_ledger", "sim_cluster_direct"
-_LOAD = Load("row", rate_per_s=20.0, writers=2)
+_LOAD = DrillLoad("row", rate_per_s=20.0, writers=2)
 _DIRECT_PER_S = 5.0
 _DEFAULT_EXPEL_TIMEOUT_S = 5.0
 _REJOIN_DEADLINE_S = 120.0

@@ -13,7 +13,7 @@ from sim.documented.servers.redis_cluster.ledger_store import WriteMode
 from sim.documented.servers.redis_cluster.plan import KIND, NODE_TIMEOUT_S
 from sim.documented.servers.redis_cluster.protocol import CacheCluster
 from sim.errors import RigError
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Fault, Step, fault_handle
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, Fault, FaultStep, fault_handle
 from sim.faults.kill import Kill
 from sim.faults.partition import Partition
 from sim.faults.recovery import all_serving
@@ -25,12 +25,12 @@ from sim.servers.redis.membership import Shard, slot_of
 from sim.stacks.undo import UndoStep, apply_all
 
 from ..failover.broker.broker_drills import wait
-from ..failover.durability import Load, StorageServer, clear, take_inventory
+from ..failover.durability import DrillLoad, StorageServer, clear, take_inventory
 from .checks.cluster_drill import Check, ClusterPromise, Writes, judge_cluster
 from .checks.redis_cluster import check_promotion, check_replacement, check_retries_sufficed, note_loss_without_wait
 from .cluster_drill import disrupt_under_load
 
-_LOAD = Load("key", 40.0, 2, steady_s=1.0)
+_LOAD = DrillLoad("key", 40.0, 2, steady_s=1.0)
 _CONTROL_KEYS = 10
 _DEADLINE_S = 30.0
 _PLAIN = WriteMode()
@@ -185,8 +185,8 @@ class _MajorityLoss:
             finally:
                 apply_all(undo_steps, control)
 
-        healing = Step(take_over, lambda control: all_serving(control, masters, control.ready), _DEADLINE_S)
-        return fault_handle(context, self.name, self.target, Step(kill, noticed, _DEADLINE_S), healing, undo_steps)
+        healing = FaultStep(take_over, lambda control: all_serving(control, masters, control.ready), _DEADLINE_S)
+        return fault_handle(context, self.name, self.target, FaultStep(kill, noticed, _DEADLINE_S), healing, undo_steps)
 
 
 def _majority_down(drill: _Drill) -> None:

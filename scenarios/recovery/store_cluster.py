@@ -23,13 +23,13 @@ from sim.servers.object_store.ledger_store import OBJECT_BYTES, ObjectLedgerStor
 from sim.support.waiting import poll
 from sim.verdict import Verdict
 
-from ..failover.durability import Load, StorageServer, take_inventory
+from ..failover.durability import DrillLoad, StorageServer, take_inventory
 from .checks.cluster_drill import AFTER, BEFORE, ClusterPromise, Writes, judge_cluster
 from .checks.store_cluster import DAMAGED, REPAIRED, Reads, judge_repair
 from .cluster_drill import disrupt_under_load, wait_until_complete
 
 # Little, because each node has the single store's CPU limit.
-_LOAD = Load("object", 8.0, 2)
+_LOAD = DrillLoad("object", 8.0, 2)
 _OBJECTS = 20
 _LARGE_BYTES = 512 * 1024
 """MinIO keeps a shard of more than 128 KiB in a file of its own, and a smaller one in the object's metadata."""

@@ -8,7 +8,7 @@ from typing import Any
 
 from sim.checks import operations as ops
 from sim.documented.servers.vault.client import ENTRIES, LOGIN
-from sim.documented.servers.vault.entries import Entry, all_entries, entries
+from sim.documented.servers.vault.entries import VaultEntry, all_entries, entries
 from sim.documented.servers.vault.protocol import SecretsSession
 from sim.errors import Refused
 from sim.history import Outcome
@@ -44,7 +44,7 @@ def widen_a_policy(context: ScenarioContext) -> None:
     _try_all(context, service, as_service(context, service), stored)
 
 
-def _try_all(context: ScenarioContext, actor: str, session: SecretsSession, stored: tuple[Entry, ...]) -> None:
+def _try_all(context: ScenarioContext, actor: str, session: SecretsSession, stored: tuple[VaultEntry, ...]) -> None:
     values = {entry.path: entry.filled(context.servers.secret) for entry in stored}
     found = {path: _unless_forbidden(session.read, path) for path in values}
     own = next((entry.path for entry in stored if actor in entry.readers), stored[0].path)

@@ -9,7 +9,7 @@ from typing import Any
 
 from sim.checks import operations as ops
 from sim.documented.autoscaling.controller import Controller
-from sim.documented.autoscaling.model import Phase, Timing
+from sim.documented.autoscaling.model import PodPhase, Timing
 from sim.documented.load.arrivals import customers_needed
 from sim.errors import SimError
 from sim.history import Outcome
@@ -140,7 +140,7 @@ class _Fleet:
 def _described(pod: _Pod, cpu_micro: int | None, memory_bytes: int | None, window_s: float | None) -> dict[str, Any]:
     return {
         "name": pod.name,
-        "phase": (Phase.PENDING if pod.started_s is None else Phase.RUNNING).value,
+        "phase": (PodPhase.PENDING if pod.started_s is None else PodPhase.RUNNING).value,
         "ready": pod.ready,
         "started_s": pod.started_s,
         "ready_changed_s": pod.ready_changed_s,

@@ -28,11 +28,11 @@ class LeaderTerm:
 def leader_terms(observations: Iterable[Observation]) -> tuple[LeaderTerm, ...]:
     """The leaders in order of time. A leader that is re-elected without another in between keeps its period."""
     seen = [o for o in observations if o.op in OPS]
-    told = [o for o in seen if o.outcome is Outcome.OK and o.detail.get("leader")]
-    elections = [o for o in told if o.op == ELECTION]
+    with_leader = [o for o in seen if o.outcome is Outcome.OK and o.detail.get("leader")]
+    elections = [o for o in with_leader if o.op == ELECTION]
     unread = any(o.op == ELECTION and o.outcome is not Outcome.OK for o in seen)
     found: list[LeaderTerm] = []
-    for o in sorted(told if unread or not elections else elections, key=lambda o: o.t_s):
+    for o in sorted(with_leader if unread or not elections else elections, key=lambda o: o.t_s):
         leader, term = str(o.detail["leader"]), int(o.detail.get("term") or 0)
         if not found or found[-1].leader != leader:
             found.append(LeaderTerm(leader, o.t_s, term))

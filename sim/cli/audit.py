@@ -19,7 +19,6 @@ from sim.cli.verify.command import EXIT_CODES, request_of, verification_of
 from sim.cli.verify.options import VerifyOptions, options_of
 from sim.cli.verify.output import showing_progress
 from sim.cli.verify.plan import Plan, make_plan, plan_without_settings, with_project_defaults
-from sim.documented.report.audit import WRITERS, audit_text
 from sim.errors import BadInput
 from sim.manifests.audit.model import Audit
 from sim.manifests.units.finding import has_manifests
@@ -30,6 +29,7 @@ from sim.topology.names import chosen_environment
 from sim.verdict import Status
 from sim.verify.pipeline import verify
 from sim.verify.report.audit import audit_of
+from sim.verify.report.formats.audit import WRITERS, audit_text
 from sim.verify.sources import Sources
 
 _FILE = click.Path(path_type=Path, dir_okay=False)

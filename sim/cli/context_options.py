@@ -9,7 +9,7 @@ import click
 import yaml
 
 from sim.cli.options import Command
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 from sim.errors import BadInput
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ _NEED_A_CONTEXT = ("dry_run", "time_limit", "error_limit", "probe_image", "probe
 
 
 def context_options(command: Command) -> Command:
-    default = Limits()
+    default = RunLimits()
     for option in (
         click.option(
             "--probe-user",

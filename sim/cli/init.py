@@ -18,7 +18,7 @@ from sim.cli.terminal.spinner import say, spinner
 from sim.documented.first_topology.drafting import Drafted, draft_topology
 from sim.documented.first_topology.workloads import read_workloads
 from sim.errors import BadInput
-from sim.manifests.compose.part import Part
+from sim.manifests.compose.part import PlatformPart
 from sim.manifests.compose.reading import compose_files, read_compose
 from sim.manifests.read.charts import ChartOptions
 from sim.manifests.units.finding import Unit, chosen, find_units, has_manifests
@@ -129,7 +129,7 @@ def _units(paths: Sequence[Path], values: tuple[Path, ...], *, has_compose: bool
     return units
 
 
-def _from_manifests(unit: Unit) -> list[Part]:
+def _from_manifests(unit: Unit) -> list[PlatformPart]:
     unread = unit.manifests.unread
     for problem in unread[:_LISTED]:
         say(wrapped(f"not read: {problem.location.relative_to(unit.base)}: {problem.message}", "", "  "))

@@ -14,7 +14,7 @@ from sim.documented.backends.preparing import StackOptions, planner
 from sim.documented.render.documented import documented_images
 from sim.errors import BadInput
 from sim.manifests.policies.implied_pods import with_implied_pods
-from sim.manifests.policies.loading import Manifests
+from sim.manifests.policies.loading import PolicyManifests
 from sim.manifests.read.policies import load_manifests
 from sim.policies.matrix import matrix_text
 from sim.policies.name_resolution import notes_on_names
@@ -101,15 +101,15 @@ def _name(place: str) -> str:
     return place.rpartition("/")[2]
 
 
-def _documented_manifests(topology_path: Path | None, environment: EnvironmentName) -> Manifests:
+def _documented_manifests(topology_path: Path | None, environment: EnvironmentName) -> PolicyManifests:
     document = read_topology_file(topology_path)
     images = documented_images(document.topology)
     plan = planner(document, StackOptions(topology_path, environment), images)(_ANY_SUBNET)
     cluster, implied = with_implied_pods(cluster_of(plan))
     notes = (f"selected by policies, not started here: {', '.join(implied)}",) if implied else ()
-    return Manifests(cluster, (), {}, (*notes, *notes_on_names(cluster)))
+    return PolicyManifests(cluster, (), {}, (*notes, *notes_on_names(cluster)))
 
 
-def _remarks(manifests: Manifests) -> Sequence[str]:
+def _remarks(manifests: PolicyManifests) -> Sequence[str]:
     notes = [note for note in (*manifests.notes, manifests.passed_over) if note]
     return ["", "Notes", *(wrapped(note) for note in notes)] if notes else []

@@ -16,8 +16,8 @@ from urllib.parse import urlencode
 from urllib3 import BaseHTTPResponse, HTTPHeaderDict, Timeout
 from urllib3.exceptions import HTTPError
 
+from sim.cluster.login import ApiLogin, log_in
 from sim.cluster.login import Context as Context  # noqa: PLC0414 - every user of the API names one
-from sim.cluster.login import Login, log_in
 from sim.cluster.resources import Object, Resource, name_of, namespace_of
 from sim.errors import Refused, Unreachable
 from sim.stacks.effects import NotAllowed
@@ -38,7 +38,7 @@ REVIEWS = Resource("authorization.k8s.io/v1", "selfsubjectaccessreviews", "SelfS
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class ApiResponse:
     content: bytes
     headers: Mapping[str, str]
 
@@ -78,9 +78,9 @@ class KubernetesApi:
         self.context = context
         self._gate = gate
         self._lock = threading.Lock()
-        self._login: Login | None = None
+        self._login: ApiLogin | None = None
 
-    def login(self, rejected: Login | None = None) -> Login:
+    def login(self, rejected: ApiLogin | None = None) -> ApiLogin:
         """Renewed when it expires, or is the ``rejected`` one. Raises BadInput when the context cannot be used."""
         with self._lock:
             if self._login is None or self._login is rejected or time.time() >= self._login.renew_at_s:
@@ -91,7 +91,7 @@ class KubernetesApi:
     def server(self) -> str:
         return str((self._login or self.login()).client.configuration.host)
 
-    def persisting(self, send: Callable[[Login], _T], within_s: float = _TIMEOUT_S) -> _T:
+    def persisting(self, send: Callable[[ApiLogin], _T], within_s: float = _TIMEOUT_S) -> _T:
         """Sends a request as kubectl.
 
         It logs in again after a 401, and waits as long as a busy server asks, within a bound.
@@ -197,10 +197,10 @@ class KubernetesApi:
         parameters: Mapping[str, str] | None = None,
         headers: Mapping[str, str] | None = None,
         timeout_s: float = _TIMEOUT_S,
-    ) -> Answer:
+    ) -> ApiResponse:
         with self._answering():
             answer = self._send(method, path, body, parameters or {}, headers or {}, timeout_s)
-            return Answer(answer.data, answer.headers)
+            return ApiResponse(answer.data, answer.headers)
 
     def _send(  # noqa: PLR0917 - the parts of a request
         self,
@@ -214,7 +214,7 @@ class KubernetesApi:
         if method != "GET" and path != REVIEWS.path():
             self.admit(method, path, body)
 
-        def send(login: Login) -> BaseHTTPResponse:
+        def send(login: ApiLogin) -> BaseHTTPResponse:
             sent = HTTPHeaderDict(login.headers())
             sent.update({"Content-Type": "application/json", "User-Agent": _MANAGER, **headers})
             # Not the client's typed calls: they know no custom kinds, and their models cost more than the requests.

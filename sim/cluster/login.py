@@ -39,7 +39,7 @@ class Context:
 
 
 @dataclass(frozen=True, slots=True)
-class Login:
+class ApiLogin:
     """The credentials for an API server. ``client`` is the official ``ApiClient``. ``renew_at_s`` is Unix time."""
 
     client: Any
@@ -54,7 +54,7 @@ class Login:
         return [*(("authorization", token) for token in tokens[:1]), *self.impersonation]
 
 
-def log_in(context: Context) -> Login:
+def log_in(context: Context) -> ApiLogin:
     """Reads the kubeconfig and runs its credential plug-in. Raises BadInput."""
     from kubernetes import client  # noqa: PLC0415 - it takes a second to load
     from kubernetes.config.kube_config import KubeConfigLoader, KubeConfigMerger  # noqa: PLC0415
@@ -87,7 +87,7 @@ def log_in(context: Context) -> Login:
     if configuration.verify_ssl and configuration.ssl_ca_cert:
         files = dict.fromkeys(("ca_certs", "cert_file", "key_file"))
         official.rest_client.pool_manager.connection_pool_kw |= {"ssl_context": _tls(context, configuration), **files}
-    return Login(official, _impersonation(user), renew_at_s)
+    return ApiLogin(official, _impersonation(user), renew_at_s)
 
 
 def _tls(context: Context, configuration: Any) -> ssl.SSLContext:

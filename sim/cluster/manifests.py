@@ -18,7 +18,7 @@ def identity(found: Object) -> ObjectId:
 
 
 @dataclass(frozen=True)
-class Manifests:
+class ManifestsToApply:
     """Files are named relative to ``base``."""
 
     objects: Sequence[Object]
@@ -34,8 +34,8 @@ class Manifests:
         return f"{location.relative_to(self.base)}:{location.line}: {known}: {words}"
 
 
-def read_manifests(folder: Path, base: Path) -> Manifests:
+def read_manifests(folder: Path, base: Path) -> ManifestsToApply:
     """Build the folder as ``kubectl apply -k`` does, or read its files. Raises BadInput with file and line."""
     found = read_paths([folder])
     errors_of(found, found.unread).raise_any()
-    return Manifests(list(found.objects.values()), found, base.resolve())
+    return ManifestsToApply(list(found.objects.values()), found, base.resolve())

@@ -14,7 +14,7 @@ from typing import Any
 from urllib.parse import urlencode
 
 from sim.cluster.api import KubernetesApi, Rejected
-from sim.cluster.login import Login
+from sim.cluster.login import ApiLogin
 from sim.cluster.resources import PODS, Object, name_of, namespace_of
 from sim.errors import Refused, RigError, Unreachable
 from sim.support.duplex_socket import DuplexSocket
@@ -39,7 +39,7 @@ class Channels:
         api.admit("GET", path)
         url = f"{api.server.replace('http', 'ws', 1)}{path}?{urlencode(parameters, doseq=True)}"
 
-        def connect(login: Login) -> Any:
+        def connect(login: ApiLogin) -> Any:
             try:
                 return _websocket(login, url)
             except Exception as error:  # the library's own errors, and those of sockets
@@ -84,7 +84,7 @@ class Channels:
         self._connection.close()
 
 
-def _websocket(login: Login, url: str) -> Any:
+def _websocket(login: ApiLogin, url: str) -> Any:
     """As the official client's, which drops every header but the token, and so would act as another user."""
     ws_client: Any = import_module("kubernetes.stream.ws_client")  # slow to load
 

@@ -27,8 +27,8 @@ from sim.support.waiting import poll
 from sim.verify.cluster import held_pods
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.cluster.view import CONTROLLERS, View
-from sim.verify.deployment.applying import Manifests
+from sim.verify.cluster.view import CONTROLLERS, WorkloadView
+from sim.verify.deployment.applying import AdaptedManifests
 from sim.verify.deployment.install_order import stages_of
 from sim.verify.deployment.placement import keep_new_pods_from
 from sim.verify.drills.drill import are_gone
@@ -56,7 +56,7 @@ def attached(running: RunningCluster, saved: SavedDeployment) -> Iterator[Deploy
     cluster, stopping, clock = OwnCluster(connect(), running, _ignore, stays=True), threading.Event(), SystemClock()
     with ExitStack() as undo:
         undo.callback(stopping.set)
-        view = View(Cache(running.api, stopping))
+        view = WorkloadView(Cache(running.api, stopping))
         view.wait_until_synced()
         platform = Deployed(
             cluster=cluster,
@@ -105,7 +105,7 @@ def _start_again(platform: Deployed, program: Workload) -> None:
         return
     api.delete(JOBS, program.namespace, program.name, {"propagationPolicy": "Foreground"})
     poll(lambda: not platform.view.controller(program), platform.recorder.clock, deadline_s=_DELETION_TIMEOUT_S)
-    Manifests(platform, platform.applied).apply([program.id])
+    AdaptedManifests(platform, platform.applied).apply([program.id])
 
 
 def undo_drills(running: RunningCluster, saved: SavedDeployment) -> None:

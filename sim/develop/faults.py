@@ -13,7 +13,7 @@ from sim.develop.stack import ManifestStack
 from sim.errors import BadInput
 from sim.faults import netfilter
 from sim.faults.drain import Drain
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Fault, Step, fault_handle
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, Fault, FaultStep, fault_handle
 from sim.faults.table import DRILL_FAULTS, FAULTS, FaultKind, FaultRequest, Ready
 from sim.scenario import ScenarioContext
 from sim.stacks.control import Control
@@ -105,8 +105,8 @@ class DrillFault:
             context,
             self.name,
             self.target,
-            Step(strike, self._effect, deadline_s=0.0),
-            Step(heal, lambda _control: EffectCheck(seen=True, evidence="its pods are ready")),
+            FaultStep(strike, self._effect, deadline_s=0.0),
+            FaultStep(heal, lambda _control: EffectCheck(seen=True, evidence="its pods are ready")),
             [netfilter.undo_step(pod, REFUSING_TABLE) for pod in self._pods_of(attempt) if self.name == "outage"],
         )
         return handle

@@ -24,7 +24,7 @@ from sim.engine.connection import connect
 from sim.errors import BadInput
 from sim.manifests.discover.model import Workload
 from sim.stacks.development.guard import start_guard
-from sim.stacks.development.local_service import Place, free_port, relay_command, replaced
+from sim.stacks.development.local_service import LocalProgramSettings, free_port, relay_command, replaced
 from sim.stacks.development.tunnels import open_tunnels
 from sim.stacks.saved import state
 from sim.stacks.undo import UndoStep
@@ -55,7 +55,7 @@ def require_replaceable(stack: ManifestStack, name: str) -> None:
 @contextmanager
 def place_of(
     stack: ManifestStack, pods: Sequence[ServerSpec], port: int | None, say: Callable[[str], None]
-) -> Iterator[Place]:
+) -> Iterator[LocalProgramSettings]:
     """Relays replace the pods first: they have the variables and files also of a program that crashes."""
     workload, api, token = stack.workload_called(pods[0].name), stack.running.api, secrets.token_hex(16)
     names = [pod.name for pod in pods]
@@ -79,7 +79,7 @@ def place_of(
         for inside, local in list(ports.items())[1:]:
             variables[f"PORT_{inside}"] = str(local)
             say(f"its port {inside} leads to 127.0.0.1:{local} ($PORT_{inside})")
-        yield Place(variables | {"SIM_FILES": str(folder)}, main_port)
+        yield LocalProgramSettings(variables | {"SIM_FILES": str(folder)}, main_port)
 
 
 def _own_ports(stack: ManifestStack, workload: Workload, pod: ServerSpec) -> list[int]:

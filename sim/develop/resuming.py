@@ -22,7 +22,7 @@ from sim.engine.connection import connect
 from sim.errors import BadInput
 from sim.stacks.saved import active_faults, checkpoints, cluster_state, freshness, restarts, state
 from sim.stacks.saved.checkpoints import SET_ASIDE
-from sim.stacks.saved.restarts import Phase
+from sim.stacks.saved.restarts import RestartPhase
 from sim.support.waiting import poll
 from sim.support.wording import Say
 
@@ -75,7 +75,9 @@ def _has_running_nodes(stack_id: str) -> bool:
 def _name_lost_memory(stack_id: str) -> None:
     """In these phases, a checkpoint has the servers' memory."""
     restart = restarts.load(stack_id)
-    if cluster_state.developed_in(stack_id) and not (restart and restart.phase in {Phase.REPLACING, Phase.STARTING}):
+    if cluster_state.developed_in(stack_id) and not (
+        restart and restart.phase in {RestartPhase.REPLACING, RestartPhase.STARTING}
+    ):
         stopped = f"Stack {stack_id} had stopped without sim down --keep-data, as in a reboot."
         losses = (f"{loss}." for loss in lost_in_a_reboot(Workloads(load_deployment(stack_id))))
         checkpoints.leave_notes(

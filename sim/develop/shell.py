@@ -13,7 +13,7 @@ from sim.develop.stack import ManifestStack
 from sim.errors import BadInput, Unreachable
 from sim.servers.discovered.developing import as_administrator, developing_of
 from sim.stacks.saved import restarts
-from sim.stacks.saved.restarts import Phase
+from sim.stacks.saved.restarts import RestartPhase
 from sim.topology.plan.resolver import server_called
 
 # kubectl cannot pass variables, and arguments show in the process list. So they wait in the pod's memory.
@@ -40,7 +40,11 @@ def run_shell(
         command = ("sh", "-c", _LOAD, file, *(program or client))
     elif administrator:
         raise BadInput(f"{spec.name} has no separate administrator account.", next_step="omit --administrator")
-    if server and (restart := restarts.load(stack.id)) and restart.phase not in {Phase.FROZEN, Phase.RELEASING}:
+    if (
+        server
+        and (restart := restarts.load(stack.id))
+        and restart.phase not in {RestartPhase.FROZEN, RestartPhase.RELEASING}
+    ):
         # No fence holds back a client inside the pod, and what it writes now could be undone.
         raise Unreachable(f"{restart.begun_by} is restarting {target}.", next_step="wait for it, or sim status")
     pod = stack.engine.pods.of(target)

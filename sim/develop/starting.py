@@ -48,7 +48,7 @@ from sim.support.redaction import GATE
 from sim.support.wording import Say
 from sim.topology.plan.resolver import server_called
 from sim.verdict import Status
-from sim.verify.checks.telling_lines import error_lines
+from sim.verify.checks.log_excerpts import error_lines
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.rollout import has_old_pods
 from sim.verify.cluster.view import controller_of, owner_of
@@ -279,7 +279,7 @@ def _failures(context: Verification, platform: Deployed) -> dict[str, str]:
     results = judged(Step.STARTS, context, finished=True) if down else ()
     for result in redacted_results(results):
         if result.subject in down and result.status is not Status.PASS:
-            lines = (result.message, *result.evidence, result.mend and f"Fix: {result.mend}")
+            lines = (result.message, *result.evidence, result.fix and f"Fix: {result.fix}")
             failures[result.subject] += "".join(f"{line}\n" for line in lines if line)
     for workload in (workload for workload in platform.workloads if str(workload.id) in down):
         cause, subject = platform.cause(workload), str(workload.id)

@@ -30,7 +30,7 @@ _THIS_MACHINE = (None, "localhost", "127.0.0.1", "::1")
 
 
 @dataclass(frozen=True, slots=True)
-class Address:
+class EngineAddress:
     """An address where an engine may listen. ``found_by`` names the convention or setting it comes from."""
 
     url: str
@@ -48,22 +48,22 @@ class Address:
         return self.socket is None and urlsplit(self.url).hostname not in _THIS_MACHINE
 
 
-_ADDRESSES: WeakKeyDictionary[docker.DockerClient, Address] = WeakKeyDictionary()
+_ADDRESSES: WeakKeyDictionary[docker.DockerClient, EngineAddress] = WeakKeyDictionary()
 
 
 @dataclass(frozen=True, slots=True)
 class Refusal:
     """An address that was tried, and why it failed."""
 
-    address: Address
+    address: EngineAddress
     reason: str
 
 
-def candidate_addresses(environment: Mapping[str, str], home: Path) -> tuple[Address, ...]:
+def candidate_addresses(environment: Mapping[str, str], home: Path) -> tuple[EngineAddress, ...]:
     """Every address worth trying, in order. An explicit setting (variable, context) is then the only candidate."""
     host = environment.get("DOCKER_HOST", "").strip()
     if host:
-        return (Address(host, "DOCKER_HOST", _certificates(environment, home)),)
+        return (EngineAddress(host, "DOCKER_HOST", _certificates(environment, home)),)
     chosen = _context_address(environment, home)
     if chosen is not None:
         return (chosen,)
@@ -76,7 +76,7 @@ def _certificates(environment: Mapping[str, str], home: Path) -> Path | None:
     return Path(environment.get("DOCKER_CERT_PATH") or home / ".docker")
 
 
-def _context_address(environment: Mapping[str, str], home: Path) -> Address | None:
+def _context_address(environment: Mapping[str, str], home: Path) -> EngineAddress | None:
     """The active docker context's address, None for the default context.
 
     Raises RigError when the context does not exist.
@@ -96,7 +96,7 @@ def _context_address(environment: Mapping[str, str], home: Path) -> Address | No
             next_step="docker context use default, or set DOCKER_HOST",
         ) from error
     certificates = folder / "contexts" / "tls" / identity / "docker"
-    return Address(url, f"docker context {name}", certificates if certificates.is_dir() else None)
+    return EngineAddress(url, f"docker context {name}", certificates if certificates.is_dir() else None)
 
 
 def _current_context(folder: Path) -> str:
@@ -106,13 +106,13 @@ def _current_context(folder: Path) -> str:
         return ""
 
 
-def _conventional(environment: Mapping[str, str], home: Path) -> Iterator[Address]:
-    yield Address("unix:///var/run/docker.sock", "Docker's socket")
+def _conventional(environment: Mapping[str, str], home: Path) -> Iterator[EngineAddress]:
+    yield EngineAddress("unix:///var/run/docker.sock", "Docker's socket")
     runtime = environment.get("XDG_RUNTIME_DIR") or f"/run/user/{os.getuid()}"
-    yield Address(f"unix://{runtime}/docker.sock", "rootless Docker's socket")
-    yield Address(f"unix://{home}/.docker/run/docker.sock", "Docker Desktop's socket")
-    yield Address(f"unix://{runtime}/podman/podman.sock", "rootless Podman's socket")
-    yield Address("unix:///run/podman/podman.sock", "Podman's socket")
+    yield EngineAddress(f"unix://{runtime}/docker.sock", "rootless Docker's socket")
+    yield EngineAddress(f"unix://{home}/.docker/run/docker.sock", "Docker Desktop's socket")
+    yield EngineAddress(f"unix://{runtime}/podman/podman.sock", "rootless Podman's socket")
+    yield EngineAddress("unix:///run/podman/podman.sock", "Podman's socket")
 
 
 def connect(timeout_s: int = TIMEOUT_S) -> docker.DockerClient:
@@ -121,7 +121,7 @@ def connect(timeout_s: int = TIMEOUT_S) -> docker.DockerClient:
     return client
 
 
-def find_engine(timeout_s: int = TIMEOUT_S) -> tuple[docker.DockerClient, Address]:
+def find_engine(timeout_s: int = TIMEOUT_S) -> tuple[docker.DockerClient, EngineAddress]:
     """The client and where it was found. Raises RigError that lists what was tried."""
     refusals: list[Refusal] = []
     for address in candidate_addresses(os.environ, Path.home()):
@@ -139,7 +139,7 @@ def find_engine(timeout_s: int = TIMEOUT_S) -> tuple[docker.DockerClient, Addres
     raise no_engine(refusals)
 
 
-def _join_tunnel(address: Address) -> None:
+def _join_tunnel(address: EngineAddress) -> None:
     """A kept stack needs it again after a reboot. One that does not start must not keep that from being removed."""
     from sim.engine.tunnel.sharing import Tunnel  # noqa: PLC0415 - slow to load
 
@@ -155,7 +155,7 @@ def _exists(socket: Path) -> bool:
         return True  # connecting gives the exact error
 
 
-def open_engine(address: Address, timeout_s: int = TIMEOUT_S) -> docker.DockerClient:
+def open_engine(address: EngineAddress, timeout_s: int = TIMEOUT_S) -> docker.DockerClient:
     """Raises RigError."""
     from docker.errors import DockerException  # noqa: PLC0415 - an import of 0.2 s; only who needs an engine pays it
 
@@ -171,7 +171,7 @@ def open_engine(address: Address, timeout_s: int = TIMEOUT_S) -> docker.DockerCl
     return client
 
 
-def address_of(client: docker.DockerClient) -> Address | None:
+def address_of(client: docker.DockerClient) -> EngineAddress | None:
     """Where ``connect`` found this client's engine; None for a client from elsewhere."""
     return _ADDRESSES.get(client)
 
@@ -222,7 +222,7 @@ def no_engine(refusals: list[Refusal]) -> RigError:
     return RigError("No container engine answers.", evidence=evidence, next_step=step)
 
 
-def _joining_advice(address: Address) -> str:
+def _joining_advice(address: EngineAddress) -> str:
     """A login keeps the groups that it began with."""
     name = "docker"
     with suppress(OSError, KeyError):

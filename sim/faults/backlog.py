@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, FaultStep, fault_handle
 from sim.scenario import ScenarioContext
 from sim.stacks.control import Control
 
@@ -51,6 +51,6 @@ class Backlog:
             context,
             self.name,
             self.target,
-            Step(fill, filled, _DEADLINE_S),
-            Step(lambda _: broker.delete_queue(self.queue), gone, _DEADLINE_S),
+            FaultStep(fill, filled, _DEADLINE_S),
+            FaultStep(lambda _: broker.delete_queue(self.queue), gone, _DEADLINE_S),
         )

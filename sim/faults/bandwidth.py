@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from sim.faults import netfilter
 from sim.faults.fault import ActiveFaultHandle
-from sim.faults.netfilter import Rule
+from sim.faults.netfilter import NftablesRule
 from sim.faults.packet_drop import dropping
 from sim.scenario import ScenarioContext
 
@@ -37,9 +37,9 @@ class Bandwidth:
         burst_bytes = max(_LEAST_BURST_BYTES, round(self.bytes_per_s * _BURST_SHARE))
         what = f"limit rate over {self.bytes_per_s} bytes/second burst {burst_bytes} bytes counter drop"
 
-        def rules(server: str) -> tuple[Rule, ...]:
+        def rules(server: str) -> tuple[NftablesRule, ...]:
             found = netfilter.addresses(context, tuple(peer for peer in self.peers if peer != server))
-            return Rule("input", found, what), Rule("output", found, what)
+            return NftablesRule("input", found, what), NftablesRule("output", found, what)
 
         # Small datagrams cannot be sent fast enough to exceed a high rate.
         size_bytes = min(max(1000, self.bytes_per_s // 1000), _LARGEST_DATAGRAM_BYTES)

@@ -6,7 +6,7 @@ import math
 from dataclasses import dataclass
 
 from sim.errors import BadInput
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, FaultStep, fault_handle, heal_by
 from sim.scenario import ScenarioContext
 from sim.stacks.control import Control
 from sim.stacks.undo import UndoStep
@@ -57,7 +57,7 @@ class CpuSqueeze:
             )
 
         return fault_handle(
-            context, self.name, self.target, Step(squeeze, squeezed), heal_by(undo_steps, released), undo_steps
+            context, self.name, self.target, FaultStep(squeeze, squeezed), heal_by(undo_steps, released), undo_steps
         )
 
 

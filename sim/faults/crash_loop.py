@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 
 from sim.clock import Clock
 from sim.errors import SimError
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, FaultStep, fault_handle
 from sim.faults.recovery import started
 from sim.scenario import ScenarioContext
 from sim.stacks.control import Control
@@ -73,8 +73,8 @@ class CrashLoop:
             context,
             self.name,
             self.target,
-            Step(begin, look, _EFFECT_DEADLINE_S),
-            Step(end, back, self.ready_deadline_s),
+            FaultStep(begin, look, _EFFECT_DEADLINE_S),
+            FaultStep(end, back, self.ready_deadline_s),
             (UndoStep("start", self.target),),
         )
 

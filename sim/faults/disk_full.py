@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from sim.errors import RigError
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, FaultStep, fault_handle, heal_by
 from sim.scenario import ScenarioContext
 from sim.stacks.control import Control
 from sim.stacks.undo import UndoStep
@@ -59,7 +59,12 @@ class DiskFull:
             return EffectCheck(seen, f"its log {'says' if seen else 'does not say'}: {_ALARM_CLEARED}")
 
         return fault_handle(
-            context, self.name, self.target, Step(alarm, alarmed, 30.0), heal_by(undo_steps, cleared, 60.0), undo_steps
+            context,
+            self.name,
+            self.target,
+            FaultStep(alarm, alarmed, 30.0),
+            heal_by(undo_steps, cleared, 60.0),
+            undo_steps,
         )
 
     def _filled(self, context: ScenarioContext, path: str) -> ActiveFaultHandle:
@@ -86,7 +91,9 @@ class DiskFull:
             code, _ = control.execute(self.target, ("test", "-e", filler))
             return EffectCheck(code != 0, f"{free_kib} of {size_kib} KiB free under {path}")
 
-        return fault_handle(context, self.name, self.target, Step(fill, full), heal_by(undo_steps, roomy), undo_steps)
+        return fault_handle(
+            context, self.name, self.target, FaultStep(fill, full), heal_by(undo_steps, roomy), undo_steps
+        )
 
     def _room_kib(self, control: Control, path: str) -> tuple[int, int]:
         """(size, free space) of the file system under ``path``, in KiB."""

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 
 from sim.checks.operations import EVICTION
 from sim.errors import SimError
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, FaultStep, fault_handle, heal_by
 from sim.faults.recovery import all_serving
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
@@ -44,7 +44,7 @@ class Drain:
             context,
             f"{self.name} ({self.node})",
             self.target,
-            Step(lambda control: self._evict_all(context, control), self._drained, deadline_s=15.0),
+            FaultStep(lambda control: self._evict_all(context, control), self._drained, deadline_s=15.0),
             heal_by(undo_steps, self._back, self.ready_deadline_s),
             undo_steps,
         )
@@ -81,9 +81,9 @@ class Drain:
     def _drained(self, control: Control) -> EffectCheck:
         gone = [server for server in self._evicted if control.state(server).state == "exited"]
         kept = [server for server in self.servers if server not in self._evicted]
-        told = f"{len(gone)} of {len(self.servers)} pods evicted" + (f", kept: {', '.join(kept)}" if kept else "")
+        summary = f"{len(gone)} of {len(self.servers)} pods evicted" + (f", kept: {', '.join(kept)}" if kept else "")
         return EffectCheck(
-            bool(self.servers) and len(gone) == len(self._evicted), told, {"evicted": gone, "kept": kept}
+            bool(self.servers) and len(gone) == len(self._evicted), summary, {"evicted": gone, "kept": kept}
         )
 
     def _back(self, control: Control) -> EffectCheck:

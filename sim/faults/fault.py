@@ -77,7 +77,7 @@ class EffectCheck:
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class FaultStep:
     """One half of a fault, injection or healing: the action, and a check that it took effect within ``deadline_s``."""
 
     act: Callable[[Control], None]
@@ -96,13 +96,13 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
         context: ScenarioContext,
         name: str,
         target: str,
-        halves: tuple[Step, Step],
+        halves: tuple[FaultStep, FaultStep],
         undo_steps: Sequence[UndoStep],
     ) -> None:
         self._context = context
         self._name = name
         self._target = target
-        self._break_it, self._mend_it = halves
+        self._break_it, self.fix_it = halves
         self._fault = ActiveFault(
             fault=name,
             targets=tuple(target.split(",")),
@@ -142,17 +142,17 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
 
     def _heal(self) -> None:
         began_s = self._context.clock.now_s()
-        mended = self._take(self._mend_it, HEAL)
-        if not mended.seen:
+        healed = self._take(self.fix_it, HEAL)
+        if not healed.seen:
             waited_s = self._context.clock.now_s() - began_s
             raise RigError(
                 f"{self._target} did not recover within {waited_s:.0f} s after {self._name}.",
-                evidence=mended.evidence,
+                evidence=healed.evidence,
                 next_step=f"sim logs {self._target.partition(',')[0]}",
             )
         self._context.control.clear_fault(self._fault)
 
-    def _take(self, step: Step, phase: str) -> EffectCheck:
+    def _take(self, step: FaultStep, phase: str) -> EffectCheck:
         """Run the action and wait for its effect; record both with the time of the action."""
         context = self._context
         began_s = context.clock.now_s()
@@ -180,15 +180,22 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
 
 
 def fault_handle(  # noqa: PLR0917 - each argument is one part of a fault: context, name, target, injection, healing
-    context: ScenarioContext, name: str, target: str, break_it: Step, mend_it: Step, undo_steps: Sequence[UndoStep] = ()
+    context: ScenarioContext,
+    name: str,
+    target: str,
+    break_it: FaultStep,
+    fix_it: FaultStep,
+    undo_steps: Sequence[UndoStep] = (),
 ) -> ActiveFaultHandle:
     """The handle of one fault. ``target`` is a server name, or several separated by commas."""
-    return ActiveFaultHandle(context, name, target, (break_it, mend_it), undo_steps)
+    return ActiveFaultHandle(context, name, target, (break_it, fix_it), undo_steps)
 
 
-def heal_by(undo_steps: Sequence[UndoStep], check: Callable[[Control], EffectCheck], deadline_s: float = 10.0) -> Step:
+def heal_by(
+    undo_steps: Sequence[UndoStep], check: Callable[[Control], EffectCheck], deadline_s: float = 10.0
+) -> FaultStep:
     """The healing step of a fault that can be undone by stored undo steps alone."""
-    return Step(lambda control: apply_all(undo_steps, control), check, deadline_s)
+    return FaultStep(lambda control: apply_all(undo_steps, control), check, deadline_s)
 
 
 def wait_for_effect(

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from sim.faults.fault import ActiveFaultHandle, Step, fault_handle
+from sim.faults.fault import ActiveFaultHandle, FaultStep, fault_handle
 from sim.faults.recovery import exited, started
 from sim.scenario import ScenarioContext
 from sim.stacks.undo import UndoStep
@@ -30,7 +30,7 @@ class Kill:
             context,
             self.name,
             self.target,
-            Step(
+            FaultStep(
                 lambda control: control.kill(self.target, "SIGKILL"),
                 lambda control: exited(control, self.target, _EXIT_OF_SIGKILL),
             ),

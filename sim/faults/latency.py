@@ -11,7 +11,7 @@ from pathlib import Path
 
 from sim.errors import RigError, Unreachable
 from sim.faults import netfilter, round_trip
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, FaultStep, fault_handle, heal_by
 from sim.scenario import ScenarioContext
 from sim.stacks.control import Control
 from sim.stacks.undo import UndoStep
@@ -50,7 +50,7 @@ class Latency:
             context,
             self.name,
             self.target,
-            Step(
+            FaultStep(
                 lambda control: self._slow_down(context, control, number),
                 lambda control: self._slow(context, control, number),
                 _EFFECT_DEADLINE_S,
@@ -70,19 +70,19 @@ class Latency:
     def _slow(self, context: ScenarioContext, control: Control, number: int) -> EffectCheck:
         """Check on every pod that packets are held, and that a round trip takes at least the expected delay."""
         seen = True
-        told = []
+        lines = []
         timeout_s = min(4 * self.delay_s + self.jitter_s, LONGEST_DELAY_S) + 1.0
         for server in self.servers:
             try:
                 trip = round_trip.measure(control, context.plan, server, self.peers, timeout_s)
             except Unreachable as error:
                 seen = False
-                told.append(f"{server}: {error.what}")
+                lines.append(f"{server}: {error.what}")
                 continue
             held = self._held(control, server, number)
             seen = seen and held not in {"none", "held 0"} and trip.took_s >= _ENOUGH * (self.delay_s - self.jitter_s)
-            told.append(f"a connection {trip.route} took {trip.took_s * 1000:.0f} ms, {held}")
-        return EffectCheck(seen, "; ".join(told), {"delay_s": self.delay_s, "jitter_s": self.jitter_s})
+            lines.append(f"a connection {trip.route} took {trip.took_s * 1000:.0f} ms, {held}")
+        return EffectCheck(seen, "; ".join(lines), {"delay_s": self.delay_s, "jitter_s": self.jitter_s})
 
     def _gone(self, control: Control, number: int) -> EffectCheck:
         left = [server for server in self.servers if self._held(control, server, number) != "none"]

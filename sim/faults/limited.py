@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, FaultStep, fault_handle
 from sim.faults.recovery import serving
 from sim.scenario import ScenarioContext
 from sim.stacks.control import Control
@@ -52,8 +52,8 @@ class Limited:
             context,
             self.name,
             self.target,
-            Step(limit, limited, _STOP_DEADLINE_S),
-            Step(
+            FaultStep(limit, limited, _STOP_DEADLINE_S),
+            FaultStep(
                 lambda control: apply_all(undo_steps, control),
                 lambda control: serving(control, self.target, self.ready),
                 self.ready_deadline_s,

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from sim.faults import netfilter
 from sim.faults.fault import ActiveFaultHandle
-from sim.faults.netfilter import Rule
+from sim.faults.netfilter import NftablesRule
 from sim.faults.packet_drop import dropping
 from sim.scenario import ScenarioContext
 
@@ -37,10 +37,10 @@ class Loss:
         what = "counter drop" if parts >= _PARTS else f"numgen random mod {_PARTS} < {parts} counter drop"
         datagrams = max(_FEWEST_DATAGRAMS, _EXPECTED_DROPS * _PARTS // max(parts, 1))
 
-        def rules(server: str) -> tuple[Rule, ...]:
+        def rules(server: str) -> tuple[NftablesRule, ...]:
             others = tuple(peer for peer in self.peers if peer != server)
             found = netfilter.addresses(context, others)
-            return Rule("input", found, what), Rule("output", found, what)
+            return NftablesRule("input", found, what), NftablesRule("output", found, what)
 
         return dropping(
             context,

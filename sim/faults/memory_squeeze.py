@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, FaultStep, fault_handle
 from sim.faults.recovery import serving
 from sim.scenario import ScenarioContext
 from sim.stacks.control import Control
@@ -64,7 +64,7 @@ class MemorySqueeze:
             context,
             self.name,
             self.target,
-            Step(squeeze, squeezed),
-            Step(lambda control: apply_all(undo_steps, control), released, self.ready_deadline_s),
+            FaultStep(squeeze, squeezed),
+            FaultStep(lambda control: apply_all(undo_steps, control), released, self.ready_deadline_s),
             undo_steps,
         )

@@ -32,7 +32,7 @@ _DATAGRAMS = (
 
 
 @dataclass(frozen=True, slots=True)
-class Rule:
+class NftablesRule:
     """One nftables rule.
 
     ``what`` follows the match: ``counter drop``, optionally after a condition. Without peers, it matches everything
@@ -54,7 +54,7 @@ def table_name(context: ScenarioContext) -> str:
     return f"sim_fault_{context.rng.getrandbits(48):012x}"
 
 
-def creation_script(name: str, rules: Iterable[Rule]) -> str:
+def creation_script(name: str, rules: Iterable[NftablesRule]) -> str:
     """The nft script that creates the table, replacing an existing one of that name atomically."""
     chosen = tuple(rules)
     chains = []

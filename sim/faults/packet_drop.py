@@ -6,8 +6,8 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from sim.faults import netfilter
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
-from sim.faults.netfilter import Rule
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, FaultStep, fault_handle, heal_by
+from sim.faults.netfilter import NftablesRule
 from sim.scenario import ScenarioContext
 from sim.stacks.control import Control
 from sim.topology.plan.cluster import node_address
@@ -19,7 +19,7 @@ def dropping(
     context: ScenarioContext,
     name: str,
     servers: Sequence[str],
-    rules: Callable[[str], Sequence[Rule]],
+    rules: Callable[[str], Sequence[NftablesRule]],
     *,
     peers: Sequence[str],
     detail: Mapping[str, Any],
@@ -39,17 +39,17 @@ def dropping(
     def break_it(control: Control) -> None:
         for server in servers:
             # The datagrams that the fault lets pass have served their purpose, and must not load their destination.
-            discard = Rule("output", (destination(server),), "udp dport 9 drop")
+            discard = NftablesRule("output", (destination(server),), "udp dport 9 drop")
             netfilter.apply_script(control, server, netfilter.creation_script(table, (*rules(server), discard)))
 
     def look(control: Control) -> EffectCheck:
         for server in servers:
             netfilter.send_datagrams(control, server, destination(server), datagrams=datagrams, size_bytes=size_bytes)
         counts = {server: netfilter.dropped_packets(control, server, table) for server in servers}
-        told = ", ".join(f"{server} {'no rules' if count is None else count}" for server, count in counts.items())
-        return EffectCheck(all(counts.values()), f"packets dropped: {told}", detail)
+        summary = ", ".join(f"{server} {'no rules' if count is None else count}" for server, count in counts.items())
+        return EffectCheck(all(counts.values()), f"packets dropped: {summary}", detail)
 
-    def mended(control: Control) -> EffectCheck:
+    def healed(control: Control) -> EffectCheck:
         left = [server for server in servers if netfilter.dropped_packets(control, server, table) is not None]
         return EffectCheck(not left, f"rules left on {', '.join(left)}" if left else "no rules left")
 
@@ -57,7 +57,7 @@ def dropping(
         context,
         name,
         ",".join(servers),
-        Step(break_it, look, _EFFECT_DEADLINE_S),
-        heal_by(undo_steps, mended),
+        FaultStep(break_it, look, _EFFECT_DEADLINE_S),
+        heal_by(undo_steps, healed),
         undo_steps,
     )

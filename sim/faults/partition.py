@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from sim.faults import netfilter
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
-from sim.faults.netfilter import Rule
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, FaultStep, fault_handle, heal_by
+from sim.faults.netfilter import NftablesRule
 from sim.scenario import ScenarioContext
 from sim.stacks.control import Control
 
@@ -63,9 +63,9 @@ def drop_packets(
         for server, peers in blocked.items():
             rules = []
             if peers.receive_from:
-                rules.append(Rule("input", netfilter.addresses(context, peers.receive_from)))
+                rules.append(NftablesRule("input", netfilter.addresses(context, peers.receive_from)))
             if peers.send_to:
-                rules.append(Rule("output", netfilter.addresses(context, peers.send_to)))
+                rules.append(NftablesRule("output", netfilter.addresses(context, peers.send_to)))
             netfilter.apply_script(control, server, netfilter.creation_script(table, rules))
         # The check counts dropped packets, so some are sent to every blocked peer.
         for server, peers in blocked.items():
@@ -93,5 +93,5 @@ def drop_packets(
         )
 
     return fault_handle(
-        context, name, target, Step(block_traffic, traffic_is_blocked), heal_by(undo_steps, is_healed), undo_steps
+        context, name, target, FaultStep(block_traffic, traffic_is_blocked), heal_by(undo_steps, is_healed), undo_steps
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, FaultStep, fault_handle, heal_by
 from sim.scenario import ScenarioContext
 from sim.stacks.control import Control
 from sim.stacks.undo import UndoStep
@@ -23,7 +23,7 @@ class Pause:
             context,
             self.name,
             self.target,
-            Step(lambda control: control.pause(self.target), lambda control: self._is(control, "paused")),
+            FaultStep(lambda control: control.pause(self.target), lambda control: self._is(control, "paused")),
             heal_by(undo_steps, lambda control: self._is(control, "running"), deadline_s=5.0),
             undo_steps,
         )

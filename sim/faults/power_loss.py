@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from sim.errors import RigError
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, heal_by, wait_for_effect
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, FaultStep, fault_handle, heal_by, wait_for_effect
 from sim.faults.recovery import all_serving
 from sim.scenario import ScenarioContext
 from sim.stacks.control import Control
@@ -45,7 +45,7 @@ class PowerLoss:
                 canaries.append(self.disks.restore())
 
         starts = _starts(self.servers)
-        strike = Step(cut, lambda _: EffectCheck(canaries[0].proves_the_cut, str(canaries[0])), 0.0)
+        strike = FaultStep(cut, lambda _: EffectCheck(canaries[0].proves_the_cut, str(canaries[0])), 0.0)
         heal = heal_by(starts, lambda control: all_serving(control, self.servers, self.ready), _READY_S)
         return fault_handle(context, self.name, self.target, strike, heal, starts)
 

@@ -7,15 +7,15 @@ from dataclasses import replace
 from functools import partial
 
 from sim.errors import SimError
-from sim.faults.fault import EffectCheck, Step
+from sim.faults.fault import EffectCheck, FaultStep
 from sim.stacks.control import Control
 from sim.stacks.undo import UndoStep, apply_all
 
 
-def started(target: str, ready: Callable[[], bool], deadline_s: float) -> Step:
+def started(target: str, ready: Callable[[], bool], deadline_s: float) -> FaultStep:
     """The healing step: start the server if it is down, and wait until it answers by its own protocol."""
     step = UndoStep("start", target)
-    return Step(
+    return FaultStep(
         lambda control: apply_all((step,), control), lambda control: serving(control, target, ready), deadline_s
     )
 

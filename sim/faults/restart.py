@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, FaultStep, fault_handle
 from sim.faults.recovery import started
 from sim.scenario import ScenarioContext
 from sim.stacks.control import Control
@@ -27,7 +27,7 @@ class Restart:
             context,
             self.name,
             self.target,
-            Step(self._restart, self._anew),
+            FaultStep(self._restart, self._anew),
             started(self.target, self.ready, self.ready_deadline_s),
             (UndoStep("start", self.target),),
         )

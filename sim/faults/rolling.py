@@ -8,7 +8,7 @@ from functools import partial
 
 from sim.checks.operations import ROLLED
 from sim.errors import RigError, SimError
-from sim.faults.fault import ActiveFaultHandle, EffectCheck, Step, fault_handle, wait_for_effect
+from sim.faults.fault import ActiveFaultHandle, EffectCheck, FaultStep, fault_handle, wait_for_effect
 from sim.faults.recovery import all_serving, serving
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
@@ -45,8 +45,8 @@ class Rolling:
             context,
             self.name,
             self.target,
-            Step(lambda control: self._roll(context, control), self._rolled),
-            Step(lambda control: self._back(context, control), self._restored, self.deadline_s),
+            FaultStep(lambda control: self._roll(context, control), self._rolled),
+            FaultStep(lambda control: self._back(context, control), self._restored, self.deadline_s),
             undo_steps,
         )
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from sim.faults.fault import ActiveFaultHandle, Step, fault_handle
+from sim.faults.fault import ActiveFaultHandle, FaultStep, fault_handle
 from sim.faults.recovery import exited, started
 from sim.scenario import ScenarioContext
 from sim.stacks.undo import UndoStep
@@ -25,7 +25,7 @@ class Terminate:
             context,
             self.name,
             self.target,
-            Step(lambda control: control.stop(self.target), lambda control: exited(control, self.target)),
+            FaultStep(lambda control: control.stop(self.target), lambda control: exited(control, self.target)),
             started(self.target, self.ready, self.ready_deadline_s),
             (UndoStep("start", self.target),),
         )

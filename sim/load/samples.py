@@ -34,7 +34,7 @@ class Sample(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Kind:
+class RequestStatistics:
     """All requests with the same name. ``latencies`` are those of successful responses."""
 
     name: str
@@ -81,7 +81,7 @@ class LoadReport:
     cut_short: bool
     latencies: Latencies
     late: Latencies
-    kinds: tuple[Kind, ...] = ()
+    kinds: tuple[RequestStatistics, ...] = ()
     intervals: tuple[Interval, ...] = ()
 
     @property
@@ -191,7 +191,8 @@ def merge_reports(parts: Sequence[Mapping[str, Any]], began_s: float) -> LoadRep
         latencies=whole,
         late=late,
         kinds=tuple(
-            Kind(*key, tally.count, tally.errors, tally.latencies, tally.created) for key, tally in kinds.items()
+            RequestStatistics(*key, tally.count, tally.errors, tally.latencies, tally.created)
+            for key, tally in kinds.items()
         ),
         intervals=tuple(
             Interval(at_s, tally.count, tally.errors, tally.answered, tally.latencies)

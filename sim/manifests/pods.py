@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 
-from sim.manifests.discover.containers import Sources, at, read_containers
+from sim.manifests.discover.containers import ReferencedObjects, at, read_containers
 from sim.manifests.discover.model import Workload
 from sim.manifests.operator_objects import creates, is_described
 from sim.manifests.read.budgets import Budget, budget_over, fewest_replicas
@@ -229,7 +229,7 @@ def _custom_workloads(objects: Objects, known_already: set[ObjectId]) -> Iterato
     ]
     if not found:
         return
-    sources = Sources(objects)
+    sources = ReferencedObjects(objects)
     scaled = fewest_replicas(objects)
     path = ("spec", "template", "spec")
     for known, data in found:

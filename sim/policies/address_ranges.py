@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from itertools import chain
 
 from sim.policies.matching import Address, Network, parsed_address, parsed_block
-from sim.policies.objects import Cluster, Direction, IPBlock
+from sim.policies.objects import Direction, IPBlock, PolicyCluster
 
 OUTSIDE = "203.0.113.1"  # an address reserved for documentation (RFC 5737): the world outside the cluster
 _OTHER_OUTSIDES = ("198.51.100.1", "192.0.2.1", "192.88.99.1")  # used if a policy contains OUTSIDE
@@ -29,7 +29,7 @@ class AddressRange:
         return self.cidrs[0]
 
 
-def outside_address(cluster: Cluster) -> str:
+def outside_address(cluster: PolicyCluster) -> str:
     """An address in no block of ``cluster``'s policies, except blocks that contain every address."""
     narrow = [network for network in _networks(chain.from_iterable(_rules(cluster))) if network.prefixlen]
     for text in (OUTSIDE, *_OTHER_OUTSIDES):
@@ -39,7 +39,7 @@ def outside_address(cluster: Cluster) -> str:
     return OUTSIDE
 
 
-def address_ranges(cluster: Cluster) -> tuple[AddressRange, ...]:
+def address_ranges(cluster: PolicyCluster) -> tuple[AddressRange, ...]:
     """The address ranges, sorted by address. "0.0.0.0/0" is not one of them: it stands for the outside world.
 
     "::/0" is one, because the address of the outside world is not in it.
@@ -61,7 +61,7 @@ def address_ranges(cluster: Cluster) -> tuple[AddressRange, ...]:
     return tuple(AddressRange(tuple(cidr for cidr, _ in each), str(each[0][1])) for each in alike.values())
 
 
-def _rules(cluster: Cluster) -> Sequence[tuple[IPBlock, ...]]:
+def _rules(cluster: PolicyCluster) -> Sequence[tuple[IPBlock, ...]]:
     """The IP blocks of each rule that has any."""
     rules = (rule for policy in cluster.policies for direction in Direction for rule in policy.rules(direction))
     blocks = (tuple(peer.ip_block for peer in rule.peers if peer.ip_block is not None) for rule in rules)

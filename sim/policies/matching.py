@@ -13,12 +13,12 @@ from dataclasses import dataclass
 from sim.policies.label_index import LabelIndex
 from sim.policies.objects import (
     EVERYTHING,
-    Cluster,
     Direction,
     IPBlock,
     Namespace,
     Peer,
     Pod,
+    PolicyCluster,
     PortRule,
     Protocol,
     RuleRef,
@@ -44,7 +44,7 @@ class Block:
 
 @dataclass(frozen=True, slots=True)
 class ResolvedPeer:
-    """``pods`` are indices into ``Cluster.pods``; a peer with an IP block has a ``block`` instead."""
+    """``pods`` are indices into ``PolicyCluster.pods``; a peer with an IP block has a ``block`` instead."""
 
     peer: Peer
     pods: frozenset[int]
@@ -87,7 +87,7 @@ class PodIsolation:
 class Resolved:
     """``sides`` has an entry for a pod's index and a direction only if the pod is isolated in that direction."""
 
-    cluster: Cluster
+    cluster: PolicyCluster
     sides: dict[tuple[int, Direction], PodIsolation]
 
 
@@ -104,7 +104,7 @@ def port_spans(port: PortRule, destination: Pod | None) -> tuple[Span, ...]:
             return tuple((number, number) for number in sorted(numbers))
 
 
-def resolve(cluster: Cluster) -> Resolved:
+def resolve(cluster: PolicyCluster) -> Resolved:
     resolver = _Resolver(cluster)
     by_policy = {
         (number, direction): resolver.rules(number, direction)
@@ -130,7 +130,7 @@ def resolve(cluster: Cluster) -> Resolved:
 class _Resolver:
     """Resolves each distinct peer only once, because many rules repeat the same peers."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: PolicyCluster) -> None:
         self._cluster = cluster
         self._namespaces = {namespace.name: namespace for namespace in cluster.namespaces}
         self._peers: dict[tuple[str, Peer], ResolvedPeer] = {}

@@ -7,14 +7,14 @@ from collections.abc import Iterator, Sequence
 
 from sim.policies.objects import Direction
 from sim.policies.places import by_namespace, listed, split_place
-from sim.policies.table import Edge, Table
+from sim.policies.table import PolicyEdge, Table
 from sim.support.wording import counted
 from sim.support.wrapping import COLUMNS, wrapped
 
 _NAME_COLUMNS = 34
 _ALL, _SOME, _NONE, _ITSELF = "✓", "◐", "✗", "·"
 _LEGEND = f"{_ALL} every port   {_SOME} some ports (below)   {_NONE} none   {_ITSELF} itself"
-_Pairs = dict[tuple[str, str], list[Edge]]
+_Pairs = dict[tuple[str, str], list[PolicyEdge]]
 
 
 def matrix_text(table: Table) -> str:

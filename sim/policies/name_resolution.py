@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from sim.policies.matching import Resolved, ResolvedPeer, ResolvedRule, parsed_address, resolve
-from sim.policies.objects import EVERYTHING, Cluster, Direction, Namespace, Pod, PodPort, PortRule, Protocol
+from sim.policies.objects import EVERYTHING, Direction, Namespace, Pod, PodPort, PolicyCluster, PortRule, Protocol
 from sim.policies.places import listed
 
 PORT = 53
@@ -20,7 +20,7 @@ _SERVICE_ADDRESS = parsed_address("10.96.0.10")  # the default address in kubead
 _LISTED_PODS = 12
 
 
-def notes_on_names(cluster: Cluster) -> Iterator[str]:
+def notes_on_names(cluster: PolicyCluster) -> Iterator[str]:
     """One note on pods that can reach no DNS server, and one on pods that can reach it only over TCP."""
     resolved = resolve(cluster)
     silent: list[str] = []
@@ -36,7 +36,7 @@ def notes_on_names(cluster: Cluster) -> Iterator[str]:
         yield f"{_shown(by_tcp)} can reach a DNS server only over TCP, but lookups use UDP {PORT}"
 
 
-def dns_protocol(cluster: Cluster) -> Protocol | None:
+def dns_protocol(cluster: PolicyCluster) -> Protocol | None:
     """How a pod under all policies of ``cluster`` may ask a DNS server: over UDP, over TCP alone, or not at all."""
     asking = Pod("", cluster.policies[0].namespace)
     policies = tuple(replace(policy, pod_selector=EVERYTHING) for policy in cluster.policies)
@@ -86,5 +86,5 @@ def _may_serve(resolved: Resolved, rule: ResolvedRule, peer: ResolvedPeer, *, na
     return named or namespaces.matches(_dns_namespace(resolved.cluster).labels)
 
 
-def _dns_namespace(cluster: Cluster) -> Namespace:
+def _dns_namespace(cluster: PolicyCluster) -> Namespace:
     return next((each for each in cluster.namespaces if each.name == _NAMESPACE), Namespace.named(_NAMESPACE))

@@ -134,7 +134,7 @@ class PortRule:
 
 
 @dataclass(frozen=True, slots=True)
-class Rule:
+class PolicyRule:
     """Allows any of ``peers`` on any of ``ports``. No peers: every address. No ports: every port of every protocol."""
 
     peers: tuple[Peer, ...] = ()
@@ -157,8 +157,8 @@ class NetworkPolicy:
     namespace: str
     pod_selector: LabelSelector = EVERYTHING
     policy_types: tuple[Direction, ...] = (Direction.INGRESS,)
-    ingress: tuple[Rule, ...] = ()
-    egress: tuple[Rule, ...] = ()
+    ingress: tuple[PolicyRule, ...] = ()
+    egress: tuple[PolicyRule, ...] = ()
     added: str | None = None
     source: str = ""
 
@@ -166,7 +166,7 @@ class NetworkPolicy:
     def full_name(self) -> str:
         return f"{self.namespace}/{self.name}"
 
-    def rules(self, direction: Direction) -> tuple[Rule, ...]:
+    def rules(self, direction: Direction) -> tuple[PolicyRule, ...]:
         """The rules that apply; none for a direction that ``policy_types`` omits."""
         if direction not in self.policy_types:
             return ()
@@ -226,7 +226,7 @@ class Namespace:
 
 
 @dataclass(frozen=True, slots=True)
-class Cluster:
+class PolicyCluster:
     """Pods, policies and namespaces, and the addresses of the nodes, from which kubelet probes come.
 
     ``audited`` policies drop nothing: what they would have denied passes, and is counted.
@@ -245,8 +245,8 @@ class Cluster:
                 return pod
         raise KeyError(full_name)
 
-    def with_policies(self, policies: Iterable[NetworkPolicy]) -> Cluster:
-        return Cluster(self.namespaces, self.pods, tuple(policies), self.node_addresses)
+    def with_policies(self, policies: Iterable[NetworkPolicy]) -> PolicyCluster:
+        return PolicyCluster(self.namespaces, self.pods, tuple(policies), self.node_addresses)
 
 
 def resolved_policy_types(*, has_egress_rules: bool) -> tuple[Direction, ...]:

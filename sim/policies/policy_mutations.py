@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from sim.policies.objects import EVERYTHING, Direction, NetworkPolicy, Peer, PortRule, Rule
+from sim.policies.objects import EVERYTHING, Direction, NetworkPolicy, Peer, PolicyRule, PortRule
 
 _LAST_PORT = 65_535
 
@@ -42,7 +42,7 @@ def _changes(policy: NetworkPolicy) -> Iterator[_Change]:
             if left:
                 yield f"forget {direction}", "", (replace(policy, policy_types=left),)
     for direction in policy.policy_types:
-        yield "allow everything", f"{direction}", (_with_rules(policy, direction, (Rule(),)),)
+        yield "allow everything", f"{direction}", (_with_rules(policy, direction, (PolicyRule(),)),)
         rules = policy.rules(direction)
         for index, rule in enumerate(rules):
             where = f"{direction}[{index}]"
@@ -53,7 +53,7 @@ def _changes(policy: NetworkPolicy) -> Iterator[_Change]:
         yield "apply to every pod of the namespace", "", (replace(policy, pod_selector=EVERYTHING),)
 
 
-def _rule_changes(rule: Rule) -> Iterator[tuple[str, str, tuple[Rule, ...]]]:
+def _rule_changes(rule: PolicyRule) -> Iterator[tuple[str, str, tuple[PolicyRule, ...]]]:
     """(operator, changed peer or port, rules that replace the original one)."""
     yield "drop the rule", "", ()
     if rule.peers:
@@ -83,5 +83,5 @@ def _peer_changes(peer: Peer) -> Iterator[tuple[str, Peer]]:
         yield "forget the exceptions", replace(peer, ip_block=replace(peer.ip_block, excluded=()))
 
 
-def _with_rules(policy: NetworkPolicy, direction: Direction, rules: tuple[Rule, ...]) -> NetworkPolicy:
+def _with_rules(policy: NetworkPolicy, direction: Direction, rules: tuple[PolicyRule, ...]) -> NetworkPolicy:
     return replace(policy, ingress=rules) if direction is Direction.INGRESS else replace(policy, egress=rules)

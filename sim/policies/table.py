@@ -12,7 +12,7 @@ from typing import Any
 
 from sim.policies.address_ranges import OUTSIDE, AddressRange, address_ranges, outside_address
 from sim.policies.matching import ALL_PORTS, Resolved, parsed_address, resolve
-from sim.policies.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol
+from sim.policies.objects import Direction, NetworkPolicy, Pod, PolicyCluster, Protocol
 from sim.policies.verdict import ConnectionResult, DirectionResult, Oracle
 
 _UNDECLARED_PORT = 61_234
@@ -31,7 +31,7 @@ class TablePort:
 
 
 @dataclass(frozen=True, slots=True)
-class Edge:
+class PolicyEdge:
     """``source`` and ``destination`` are a pod's full name, an address range's name or the outside address."""
 
     source: str
@@ -42,14 +42,14 @@ class Edge:
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    cluster: Cluster
+    cluster: PolicyCluster
     places: tuple[str, ...]
-    edges: tuple[Edge, ...]
+    edges: tuple[PolicyEdge, ...]
     ranges: tuple[AddressRange, ...] = ()
     outside: str = OUTSIDE
 
 
-def expected_table(cluster: Cluster) -> Table:
+def expected_table(cluster: PolicyCluster) -> Table:
     """The table for ``cluster``. It has no edge between two addresses outside the cluster, where no policy applies."""
     resolved = resolve(cluster)
     oracle = Oracle(resolved)
@@ -60,7 +60,9 @@ def expected_table(cluster: Cluster) -> Table:
     spoken = {place: addresses.get(place, place) for place in places}
     asked = {place: asked_ports(resolved, spoken[place]) for place in places}
     edges = tuple(
-        Edge(source, destination, port, oracle.decide(spoken[source], spoken[destination], port.protocol, port.port))
+        PolicyEdge(
+            source, destination, port, oracle.decide(spoken[source], spoken[destination], port.protocol, port.port)
+        )
         for source in places
         for destination in (pods if source in addresses else places)
         if source != destination
@@ -117,7 +119,7 @@ def table_document(table: Table) -> dict[str, Any]:
     }
 
 
-def _policy_document(policy: NetworkPolicy, cluster: Cluster) -> dict[str, Any]:
+def _policy_document(policy: NetworkPolicy, cluster: PolicyCluster) -> dict[str, Any]:
     """A policy with each rule as text, in the order in which ``edges`` refer to them by index."""
     return {
         "name": policy.full_name,
@@ -138,7 +140,7 @@ def _pod_document(pod: Pod) -> dict[str, Any]:
     }
 
 
-def _edge_document(edge: Edge) -> dict[str, Any]:
+def _edge_document(edge: PolicyEdge) -> dict[str, Any]:
     decision = edge.decision
     return {
         "source": edge.source,

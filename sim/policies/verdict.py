@@ -17,7 +17,7 @@ from dataclasses import dataclass
 
 from sim.policies import matching
 from sim.policies.matching import Address, Resolved, ResolvedRule, common_address, parsed_address
-from sim.policies.objects import Cluster, Direction, Pod, Protocol, RuleRef
+from sim.policies.objects import Direction, Pod, PolicyCluster, Protocol, RuleRef
 
 Place = Pod | str  # a pod, its namespace/name, or any IP address
 
@@ -160,7 +160,7 @@ class Oracle:
         return _Table(denied, {protocol: _spans(allowed, protocol, destination.pod) for protocol in Protocol})
 
 
-def oracle_of(cluster: Cluster) -> Oracle:
+def oracle_of(cluster: PolicyCluster) -> Oracle:
     return Oracle(matching.resolve(cluster))
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import textwrap
 
 from sim.checks.run_rules import RunRule
-from sim.manifests.audit.model import Rule as AuditRule
+from sim.manifests.audit.model import AuditRule
 from sim.result import Rule
 
 _COLUMNS = 80
@@ -54,7 +54,7 @@ def explanation_markdown(rule: Rule) -> str:
 
 def _parts(rule: Rule) -> list[tuple[str, str]]:
     """A rule that was read from a stored report has only its title."""
-    parts = ("What it finds", rule.finds), ("Why it matters", rule.reason), ("Fix", rule.mend)
+    parts = ("What it finds", rule.finds), ("Why it matters", rule.reason), ("Fix", rule.fix)
     return [(label, text) for label, text in parts if text]
 
 

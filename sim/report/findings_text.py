@@ -8,7 +8,7 @@ from collections.abc import Sequence
 import click
 
 from sim.report.explanation import docs_command
-from sim.report.groups import Alike, Group, short_name
+from sim.report.groups import Alike, ResultGroup, short_name
 from sim.report.labels import LABELS, SYMBOLS
 from sim.report.printable import one_line, printable
 from sim.support.wording import some
@@ -77,7 +77,7 @@ class FindingsText:
         elif not only_if_free:
             self.add(f"Explain: {docs_command(rule)}", "  ", dim=True)
 
-    def group(self, group: Group, word: str) -> None:
+    def group(self, group: ResultGroup, word: str) -> None:
         """Adds a rule's title, findings and fix. ``word`` is the outcome, as ``word_of`` gives it."""
         title = group.title
         if len(group.results) > 1:
@@ -88,13 +88,13 @@ class FindingsText:
         needs_fix = word not in {"better", "accepted"}
         for row in rows[:shown]:
             self._row(row)
-            if needs_fix and row.first.mend and not group.mend:
-                self.add(row.first.mend, f"    {styled('Fix:', 'pass')} ", "    ")
+            if needs_fix and row.first.fix and not group.fix:
+                self.add(row.first.fix, f"    {styled('Fix:', 'pass')} ", "    ")
         if rows[shown:]:
             self.add(_summary_of_omitted(rows[shown:]), "  ")
-        if needs_fix and group.mend:
+        if needs_fix and group.fix:
             label = "Try:" if word == "unknown" else "Fix:"
-            self.add(group.mend, f"  {styled(label, 'pass')} ", "  ")
+            self.add(group.fix, f"  {styled(label, 'pass')} ", "  ")
         self.add(f"{group.rule.name}, about {group.whose}", "  ", dim=True)
         self._lines.append("")
 

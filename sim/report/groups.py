@@ -57,7 +57,7 @@ def _common_noun(kinds: set[str]) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
+class ResultGroup:
     """The results of one rule with one outcome."""
 
     rule: Rule
@@ -80,12 +80,12 @@ class Group:
     @property
     def rows(self) -> list[Alike]:
         """The results, with those that differ only in their subject as one row."""
-        return alike(self.results, lambda result: (result.message, result.mend, result.accepted, result.fidelity))
+        return alike(self.results, lambda result: (result.message, result.fix, result.accepted, result.fidelity))
 
     @property
-    def mend(self) -> str:
+    def fix(self) -> str:
         """The fix that all results share; empty if each has its own."""
-        fixes = {result.mend for result in self.results}
+        fixes = {result.fix for result in self.results}
         return fixes.pop() if len(fixes) == 1 else ""
 
     @property
@@ -137,15 +137,15 @@ def precedence(rule: Rule) -> int:
     return _FIRST.index(rule.name) if rule.name in _FIRST else len(_FIRST)
 
 
-def grouped(results: Iterable[Result]) -> list[Group]:
+def grouped(results: Iterable[Result]) -> list[ResultGroup]:
     """Groups the results by rule and outcome, worst first."""
     by_outcome: dict[tuple[Step, str, str], list[Result]] = defaultdict(list)
     for result in _with_unfinished_as_one(list(results)):
         by_outcome[result.rule.step, result.rule.name, word_of(result)].append(result)
-    return sorted((Group(members[0].rule, members) for members in by_outcome.values()), key=_worst_first)
+    return sorted((ResultGroup(members[0].rule, members) for members in by_outcome.values()), key=_worst_first)
 
 
-def _worst_first(group: Group) -> tuple[int, int, int]:
+def _worst_first(group: ResultGroup) -> tuple[int, int, int]:
     first = group.results[0]
     if first.status is not Status.FAIL:
         return len(Severity), 0, group.rule.step.number

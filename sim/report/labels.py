@@ -31,7 +31,7 @@ LABELS = {
 def with_place(result: Result) -> str:
     """The result's place, message and fix in one line, for a result that has no subject."""
     line = f"{result.place}: {result.message}"
-    return f"{line}. Try: {result.mend}" if result.mend else line
+    return f"{line}. Try: {result.fix}" if result.fix else line
 
 
 FIDELITY_WORDS = {

@@ -21,7 +21,7 @@ def _redacted(result: Result) -> Result:
         result,
         message=message,
         aspect=GATE.redact(result.aspect),
-        mend=GATE.redact(result.mend),
+        fix=GATE.redact(result.fix),
         found=GATE.redact(result.found),
         evidence=GATE.redact_all(result.evidence),
         facts=_redacted_facts(result, message),

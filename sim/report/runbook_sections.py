@@ -15,7 +15,7 @@ _MOST_EVENTS = 40
 
 
 @dataclass(frozen=True, slots=True)
-class Section:
+class RunbookSection:
     """``lines`` are sentences; ``commands`` are shell commands."""
 
     title: str

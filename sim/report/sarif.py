@@ -47,7 +47,7 @@ def _described(rule: Rule) -> Json:
         "shortDescription": {"text": rule.title},
         "fullDescription": {"text": rule.finds or rule.reason or rule.title},
         "help": {
-            "text": " ".join(filter(None, (rule.reason, rule.mend and f"Fix: {rule.mend}", f"See: {command}"))),
+            "text": " ".join(filter(None, (rule.reason, rule.fix and f"Fix: {rule.fix}", f"See: {command}"))),
             "markdown": f"{explanation_markdown(rule)}\n\nSee `{command}`.".lstrip(),
         },
         "defaultConfiguration": {"level": _level(rule.severity)},

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class AccessAnswer:
     """Whether the server accepted. ``code`` is 0 if so, else the protocol's own code (1045, 403, ``NOAUTH``…)."""
 
     accepted: bool
@@ -14,4 +14,4 @@ class Answer:
     message: str = ""
 
 
-YES = Answer(accepted=True, code="0")
+YES = AccessAnswer(accepted=True, code="0")

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from sim.servers.answers import Answer as Answer  # noqa: PLC0414 - part of this protocol
+from sim.servers.answers import AccessAnswer
 from sim.servers.ledger_store import LedgerStore
 from sim.servers.protocols.access_protocol import BrokerAccess, CacheAccess, SqlAccess, StoreAccess
 from sim.servers.protocols.dump_protocol import DumpClient
@@ -21,7 +21,7 @@ from sim.servers.protocols.monitoring_protocol import AlertServer, AlertSink, Ex
 
 
 @dataclass(frozen=True, slots=True)
-class Account:
+class MySqlAccount:
     """One row of ``mysql.user``."""
 
     user: str
@@ -54,11 +54,11 @@ class SqlServer(Protocol):
 
     name: str
 
-    def login(self, user: str, password: str, database: str | None = None) -> Answer: ...
+    def login(self, user: str, password: str, database: str | None = None) -> AccessAnswer: ...
     def version(self) -> str: ...
     def variables(self, *names: str) -> Mapping[str, str]: ...
     def schemas(self) -> tuple[str, ...]: ...
-    def accounts(self) -> tuple[Account, ...]: ...
+    def accounts(self) -> tuple[MySqlAccount, ...]: ...
     def grants(self, user: str, host: str = "%") -> tuple[str, ...]: ...
     def now_s(self) -> float:
         """The server's clock, as Unix time."""
@@ -164,7 +164,7 @@ class CacheServer(Protocol):
 
     name: str
 
-    def authenticate(self, password: str | None) -> Answer:
+    def authenticate(self, password: str | None) -> AccessAnswer:
         """PING after AUTH with ``password``, or without AUTH when None."""
         ...
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from sim.engine import labels
-from sim.engine.connection import Address, find_engine, product_of
+from sim.engine.connection import EngineAddress, find_engine, product_of
 from sim.engine.doctor.doctor_checks import Check, Facts, Level, judge
 from sim.engine.doctor.limit_checks import judge_limits
 from sim.engine.on_host import machine
@@ -32,7 +32,7 @@ def examine() -> tuple[Check, ...]:
     return (*judge(facts), try_containers(client), try_published_port(client), *judge_limits(read_limits(client)))
 
 
-def gather(client: docker.DockerClient, address: Address) -> Facts:
+def gather(client: docker.DockerClient, address: EngineAddress) -> Facts:
     """Raises RigError when the engine stops answering during the checks."""
     from docker.errors import DockerException  # noqa: PLC0415 - only with an engine at hand
     from requests.exceptions import RequestException  # noqa: PLC0415
@@ -47,7 +47,7 @@ def gather(client: docker.DockerClient, address: Address) -> Facts:
         ) from error
 
 
-def _facts(client: docker.DockerClient, address: Address) -> Facts:
+def _facts(client: docker.DockerClient, address: EngineAddress) -> Facts:
     from sim.engine.host import available_memory_bytes  # noqa: PLC0415 - these load the engine's library
     from sim.engine.host_helper import ask_host, is_helper  # noqa: PLC0415
     from sim.engine.network.subnets import engine_networks, free_subnets, host_routes, subnet_range  # noqa: PLC0415

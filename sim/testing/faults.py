@@ -14,7 +14,7 @@ from sim.errors import BadInput, RigError
 
 if TYPE_CHECKING:
     from sim.stacks.live_stack import LiveStack
-    from sim.testing.link import Link
+    from sim.testing.link import AgentLink
     from sim.topology.model import Topology
 
 
@@ -115,7 +115,7 @@ class Faults:
 class LinkedFaults(Faults):
     """What a test gets: its agent injects and heals."""
 
-    def __init__(self, link: Link, stack_id: str) -> None:
+    def __init__(self, link: AgentLink, stack_id: str) -> None:
         self._link = link
         self._stack_id = stack_id
 
@@ -130,7 +130,7 @@ class LinkedFaults(Faults):
 
 
 class _Healing(AbstractContextManager[object]):
-    def __init__(self, link: Link, key: str) -> None:
+    def __init__(self, link: AgentLink, key: str) -> None:
         self._link = link
         self._key = key
 

@@ -41,7 +41,7 @@ class OwnManifests(TypedDict):
 
 
 @dataclass(frozen=True, slots=True)
-class Request:
+class KeeperRequest:
     """What the tests need. ``idle_s``: how long the stack stays up when nobody uses it."""
 
     services: tuple[str, ...]
@@ -51,13 +51,13 @@ class Request:
     manifests: OwnManifests | None = None
 
 
-def save(folder: Path, request: Request) -> None:
+def save(folder: Path, request: KeeperRequest) -> None:
     write(folder / REQUEST, asdict(request))
 
 
-def load(folder: Path) -> Request:
+def load(folder: Path) -> KeeperRequest:
     document = json.loads((folder / REQUEST).read_text())
-    return Request(**{**document, "services": tuple(document["services"])})
+    return KeeperRequest(**{**document, "services": tuple(document["services"])})
 
 
 def write(path: Path, document: dict[str, Any]) -> None:
@@ -99,7 +99,7 @@ def _run_stack(folder: Path) -> TextIO:
     return unused or _until_unused(folder)
 
 
-def _started(wanted: Request) -> AbstractContextManager[Platform]:
+def _started(wanted: KeeperRequest) -> AbstractContextManager[Platform]:
     if own := wanted.manifests:
         from sim.testing.manifests import borrowed_stack, started_manifests  # noqa: PLC0415
 

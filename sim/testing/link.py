@@ -22,7 +22,7 @@ _READ_BYTES = 1 << 16
 _EVIDENCE_BYTES = 600
 
 
-class Link:
+class AgentLink:
     """Calls the agent, which the first call starts. A forked child gets an agent of its own, and never its parent's."""
 
     def __init__(self, python: str, environment: Mapping[str, str]) -> None:
@@ -163,13 +163,13 @@ class _Agent:
         )
 
 
-def outside_of_tests(environment: Mapping[str, str]) -> Link:
+def outside_of_tests(environment: Mapping[str, str]) -> AgentLink:
     """A link with ``environment``. Under pytest, only sim's own variables are taken from it.
 
     A test's ``DOCKER_HOST``, ``HOME`` or ``PATH`` is meant for the code that it tests.
     """
     if not before_tests:
-        return Link(sys.executable, environment)
+        return AgentLink(sys.executable, environment)
     python, earlier = before_tests[-1]
     own = {name: value for name, value in environment.items() if name.startswith("SIM_") or name == "XDG_STATE_HOME"}
-    return Link(python, earlier | own)
+    return AgentLink(python, earlier | own)

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from pathlib import PurePosixPath
 from urllib.parse import unquote
 
-from sim.cluster.nodes.changes import GONE, Change, Watched, delete_added_files, record_files
+from sim.cluster.nodes.changes import GONE, FileChange, WatchedDirectory, delete_added_files, record_files
 from sim.cluster.nodes.copies import LAYER, NodeCopies
 from sim.develop.checkpoints.members import Member, sign_of_unknown_server
-from sim.develop.checkpoints.survey import Source, Survey
+from sim.develop.checkpoints.survey import CopySource, Survey
 from sim.develop.stack import ManifestStack
 
 _OF_LOGS = frozenset({"log", "logs"})
@@ -33,7 +33,7 @@ class StackFiles:
     """All directories of the workloads, except those of the servers whose rows are reset. Raises SimError."""
 
     nodes: NodeCopies
-    directories: list[Watched]
+    directories: list[WatchedDirectory]
     mounts: dict[str, list[Mount]]
     """By a directory's name. A PVC may have none."""
 
@@ -51,20 +51,20 @@ class StackFiles:
             if not (is_a_servers or is_an_operators or has_only_logs or awaits_its_container):
                 name = f"{baseline},{source.target.replace('/', ',')}"[-_LONGEST_NAME:]
                 root_of = source.container_id if source.target == f"{source.directory}/{LAYER}" else ""
-                files.directories.append(Watched(name, source.node, source.path, root_of))
+                files.directories.append(WatchedDirectory(name, source.node, source.path, root_of))
                 files.mounts[name] = mounts
         return files
 
-    def record(self) -> list[Change]:
+    def record(self) -> list[FileChange]:
         return record_files(self.nodes, self.directories)
 
-    def delete_added(self) -> list[Change]:
+    def delete_added(self) -> list[FileChange]:
         return delete_added_files(self.nodes, self.directories)
 
     def owner_of(self, name: str) -> str:
         return next((mount.member.plan_name for mount in self.mounts[name]), "a PVC")
 
-    def describe(self, change: Change) -> str:
+    def describe(self, change: FileChange) -> str:
         if change.what == GONE:
             return f"{self.owner_of(change.name)} has restarted."
         path = PurePosixPath(change.path)
@@ -74,7 +74,7 @@ class StackFiles:
         return f"{path} on a volume of {self.owner_of(change.name)} {change.what}."
 
 
-def _mounts_of(found: Survey, source: Source) -> Iterator[Mount]:
+def _mounts_of(found: Survey, source: CopySource) -> Iterator[Mount]:
     if source.member:
         part = source.target.rpartition("/")[2]
         yield Mount(source.member, source.container, "/" if part == LAYER else unquote(part))

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from sim.documented.backends.preparing import StackOptions, check_names
 from sim.errors import BadInput
 from sim.support.quantities import parse_duration_s
-from sim.testing.keeper import Request
+from sim.testing.keeper import KeeperRequest
 from sim.topology.load import read_topology_file
 
 USAGE = 'mark the test: @pytest.mark.sim("orders")'
@@ -37,7 +37,7 @@ def names_of(mark: Mark | None, topology: Path | None) -> tuple[str, ...]:
     return names
 
 
-def request_for(marks: Iterable[Mark], topology: Path | None, keep: str) -> Request:
+def request_for(marks: Iterable[Mark], topology: Path | None, keep: str) -> KeeperRequest:
     """All that the tests of a session need; a wrong mark fails its own test alone."""
     try:
         idle_s = parse_duration_s(keep)
@@ -51,7 +51,7 @@ def request_for(marks: Iterable[Mark], topology: Path | None, keep: str) -> Requ
         except BadInput:
             continue
         cluster = cluster or bool(mark.kwargs.get("broker_cluster"))
-    return Request(tuple(sorted(services)), str(topology) if topology else "", cluster, idle_s)
+    return KeeperRequest(tuple(sorted(services)), str(topology) if topology else "", cluster, idle_s)
 
 
 def _hashable(mark: Mark) -> bool:

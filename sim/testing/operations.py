@@ -16,7 +16,7 @@ from sim.support.settings.project import find_project, other_manifests
 from sim.support.wording import Say
 from sim.testing import QUICK, shared
 from sim.testing.faults import ActiveFault
-from sim.testing.keeper import OwnManifests, Request
+from sim.testing.keeper import KeeperRequest, OwnManifests
 from sim.testing.marks import Mark, names_of, request_for
 from sim.testing.platform import Platform
 from sim.testing.server_logs import logs_since
@@ -63,7 +63,7 @@ class Operations:
     def join_manifests(self, mark: Any, all_marks: Sequence[Any], manifests: OwnManifests) -> _Stack:
         """As :meth:`join`. All workloads start, so a mark need not name any."""
         names = sorted({str(name) for arguments, _ in all_marks for name in arguments})
-        self._shared = self._shared or self._joined(lambda: Request(tuple(names), manifests=manifests))
+        self._shared = self._shared or self._joined(lambda: KeeperRequest(tuple(names), manifests=manifests))
         self._platform = self._shared.platform
         for name in mark[0] if mark else ():
             self._platform.service(str(name))
@@ -106,7 +106,7 @@ class Operations:
         self._platform = self._shared.platform
         return self._platform.name, self._platform.servers
 
-    def _joined(self, make_request: Callable[[], Request]) -> shared.SharedStack:
+    def _joined(self, make_request: Callable[[], KeeperRequest]) -> shared.SharedStack:
         """A stack that did not come up is not tried again for every test."""
         if self._refusal is not None:
             raise self._refusal

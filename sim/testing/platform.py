@@ -18,7 +18,7 @@ from sim.errors import BadInput
 from sim.services.contract.queues import events_queue, requests_queue
 from sim.testing import NO_RESET, QUICK, RESTART, accounts
 from sim.testing.faults import Faults, LinkedFaults
-from sim.testing.link import Link, outside_of_tests
+from sim.testing.link import AgentLink, outside_of_tests
 
 if TYPE_CHECKING:
     from sim.documented.containers.stack import DocumentedStack
@@ -220,7 +220,7 @@ class Platform:
 class LinkedPlatform(Platform):
     """What a test gets: its agent has the stack, and does the work."""
 
-    def __init__(self, link: Link, name: str, servers: tuple[str, ...], baseline: str = "") -> None:
+    def __init__(self, link: AgentLink, name: str, servers: tuple[str, ...], baseline: str = "") -> None:
         self._baseline = baseline
         self._link = link
         self._name = name

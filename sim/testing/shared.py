@@ -24,7 +24,7 @@ from sim.support.locks import lock, try_lock
 from sim.support.state_folder import state_root
 from sim.support.waiting import poll
 from sim.testing import QUICK
-from sim.testing.keeper import KEEPER, REQUEST, RESULT, USERS, Request, save
+from sim.testing.keeper import KEEPER, REQUEST, RESULT, USERS, KeeperRequest, save
 
 if TYPE_CHECKING:
     from sim.testing.platform import Platform
@@ -96,7 +96,7 @@ class SharedStack:
         leave(self._folder, self._share)
 
 
-def folder_for(request: Request) -> Path:
+def folder_for(request: KeeperRequest) -> Path:
     """The same for every process that needs the same servers."""
     topology = Path(request.topology).read_bytes() if request.topology else b""
     key = json.dumps([_HERE, sorted(request.services), request.broker_cluster, hashlib.sha256(topology).hexdigest()])
@@ -104,7 +104,7 @@ def folder_for(request: Request) -> Path:
     return state_root().parent / "tests" / hashlib.sha256(key.encode()).hexdigest()[:16]
 
 
-def join(request: Request) -> SharedStack:
+def join(request: KeeperRequest) -> SharedStack:
     """Use the stack that is up for ``request``, or have one started. Raises RigError when it does not come up."""
     folder = folder_for(request)
     users_lock = lock(folder / USERS, deadline_s=_START_DEADLINE_S, shared=True)
@@ -152,7 +152,7 @@ def _keeper_died(folder: Path) -> bool:
     return free is not None
 
 
-def _stack_id(folder: Path, request: Request) -> str:
+def _stack_id(folder: Path, request: KeeperRequest) -> str:
     starting = lock(folder / _START, deadline_s=_START_DEADLINE_S)
     if starting is None:
         raise _timed_out(folder)

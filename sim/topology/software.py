@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 
 from sim.support.problems import Path, shown
 from sim.topology.model import Topology
-from sim.topology.validation.findings import Finding
+from sim.topology.validation.findings import TopologyFinding
 
 _REFERENCE = re.compile(
     r"(?:[A-Za-z0-9.-]+(?::[0-9]+)?/)?[a-z0-9]+(?:[._/-]+[a-z0-9]+)*"
@@ -54,14 +54,14 @@ def software_of(component: str, reference: str) -> str | None:
     return next((own[word] for word in _words(reference) if word in own), None)
 
 
-def image_findings(topology: Topology) -> Iterator[Finding]:
+def image_findings(topology: Topology) -> Iterator[TopologyFinding]:
     """Images with an invalid reference, or with other software than the server needs."""
     for component, (path, image) in _placed(topology).items():
         title, own = _OWN.get(component, (component, {}))
         if _REFERENCE.fullmatch(image) is None:
-            yield Finding(path, f"expected an image such as {title.lower()}:1.2, found {shown(image)}")
+            yield TopologyFinding(path, f"expected an image such as {title.lower()}:1.2, found {shown(image)}")
         elif own and _is_other(component, image):
-            yield Finding(path, f"expected an image of {title}, found {shown(image)}, which is other software")
+            yield TopologyFinding(path, f"expected an image of {title}, found {shown(image)}, which is other software")
 
 
 def _is_other(component: str, reference: str) -> bool:

@@ -27,7 +27,7 @@ from sim.verify.supplied.model import Supplies
 
 if TYPE_CHECKING:
     from sim.history import Observation
-    from sim.verify.checks.judge import Evidence
+    from sim.verify.checks.judge import VerifyEvidence
     from sim.verify.cluster.deployed import Deployed
     from sim.verify.deployment.reuse import Earlier
 
@@ -76,7 +76,7 @@ class RunState:
     target: TargetPicture | None = None
     server_version: str = ""
     """That of the API server which step 1 has asked."""
-    evidence: Callable[[], Evidence] | None = None
+    evidence: Callable[[], VerifyEvidence] | None = None
     """Returns what the live steps have seen so far; None until one of them has a cluster."""
     copy: int = FIRST_COPY
     """Which copy of the deployment this is the state of."""

@@ -10,7 +10,7 @@ from sim.cluster.api import Context, KubernetesApi
 from sim.cluster.cache import Cache
 from sim.cluster.drilled import Activity, is_stand_in
 from sim.cluster.probing.prober import full_name
-from sim.cluster.shared.cluster import Remit
+from sim.cluster.shared.cluster import Authorization
 from sim.cluster.shared.preview import own_objects
 from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory
@@ -20,8 +20,8 @@ from sim.stacks.effects import Effect
 from sim.support.object_id import ObjectId
 from sim.verify.cluster.existing_workloads import find_workloads, secrets_of
 from sim.verify.cluster.pod_sources import config_maps_of
-from sim.verify.cluster.view import View
-from sim.verify.drills.drill import Target
+from sim.verify.cluster.view import WorkloadView
+from sim.verify.drills.drill import DrillTarget
 from sim.verify.drills.exemptions import effect_on, needs_evidence
 from sim.verify.drills.plan import Planned, allowed_drills, plan, servers_hit
 from sim.verify.drills.survey import Survey, read_pdbs
@@ -49,21 +49,23 @@ _ASKS = (
 )
 
 
-def preview(inventory: Inventory, remit: Remit, steps: Sequence[Step], options: LiveOptions) -> list[str]:
-    """The lines that ``--dry-run`` prints. It only reads from the cluster. ``options`` have the same ``remit``."""
-    api = KubernetesApi(Context(remit.consent.context))
+def preview(
+    inventory: Inventory, authorization: Authorization, steps: Sequence[Step], options: LiveOptions
+) -> list[str]:
+    """The lines that ``--dry-run`` prints. It only reads from the cluster, and ``options`` authorize the same."""
+    api = KubernetesApi(Context(authorization.consent.context))
     stopping = threading.Event()
     try:
-        view = View(Cache(api, stopping, tuple(remit.consent.namespaces)))
+        view = WorkloadView(Cache(api, stopping, tuple(authorization.consent.namespaces)))
         view.wait_until_synced()
-        lines = list(own_objects(api, remit))
-        cluster = _look_at(api, view, inventory, remit)
-        lines += _state_lines(cluster, remit)
+        lines = list(own_objects(api, authorization))
+        cluster = _look_at(api, view, inventory, authorization)
+        lines += _state_lines(cluster, authorization)
         if Step.ISOLATED in steps:
-            lines += _probe_lines(cluster, remit)
+            lines += _probe_lines(cluster, authorization)
         if Step.SURVIVES in steps:
-            lines += _drill_lines(api, cluster, remit, options)
-        return lines + _load_lines(remit, options)
+            lines += _drill_lines(api, cluster, authorization, options)
+        return lines + _load_lines(authorization, options)
     finally:
         stopping.set()
 
@@ -72,7 +74,7 @@ def preview(inventory: Inventory, remit: Remit, steps: Sequence[Step], options: 
 class _Cluster:
     """What the user's cluster has of the manifests."""
 
-    view: View
+    view: WorkloadView
     inventory: Inventory
     present: Sequence[Workload]
     servers: Sequence[Server]
@@ -80,11 +82,11 @@ class _Cluster:
     differences: Sequence[str]
 
 
-def _look_at(api: KubernetesApi, view: View, inventory: Inventory, remit: Remit) -> _Cluster:
+def _look_at(api: KubernetesApi, view: WorkloadView, inventory: Inventory, authorization: Authorization) -> _Cluster:
     differences: list[str] = []
-    existing = find_workloads(inventory, view, remit.consent.namespaces, differences.append)
+    existing = find_workloads(inventory, view, authorization.consent.namespaces, differences.append)
     inventory = existing.inventory
-    if remit.does(Activity.LEDGERS):  # a server's settings may be in a Secret
+    if authorization.does(Activity.LEDGERS):  # a server's settings may be in a Secret
         pods = [
             pod for workload in inventory.workloads if workload.id in existing.present for pod in view.pods(workload)
         ]
@@ -103,39 +105,41 @@ def _look_at(api: KubernetesApi, view: View, inventory: Inventory, remit: Remit)
     )
 
 
-def _state_lines(cluster: _Cluster, remit: Remit) -> Iterator[str]:
+def _state_lines(cluster: _Cluster, authorization: Authorization) -> Iterator[str]:
     yield from _section("Not deployed there", list(map(str, cluster.absent)))
     unhealthy = safeguards.unhealthy(cluster.view, cluster.present)
     yield from _section("Not healthy, so no drill would start", [workload.name for workload in unhealthy])
     yield from _section("Differences from the manifests", cluster.differences)
-    if remit.does(Activity.LEDGERS):
+    if authorization.does(Activity.LEDGERS):
         yield from _heading("Reads the Secrets that the pods use")
 
 
-def _probe_lines(cluster: _Cluster, remit: Remit) -> Iterator[str]:
+def _probe_lines(cluster: _Cluster, authorization: Authorization) -> Iterator[str]:
     view = cluster.view
-    if remit.does(Activity.LEDGERS):
+    if authorization.does(Activity.LEDGERS):
         stores = [store for store in object_stores(cluster.servers) if not safeguards.why_skipped(view, store.workload)]
-        buckets = [f"{store.workload.name}: {own_name(remit.consent, store)}" for store in stores]
+        buckets = [f"{store.workload.name}: {own_name(authorization.consent, store)}" for store in stores]
         yield from _section("Creates a bucket, and an object of the same name in each bucket; undo: deleted", buckets)
-    if remit.does(Activity.PROBE):
+    if authorization.does(Activity.PROBE):
         sources = (workload for workload in cluster.present if not why_not_probed_from(view, workload))
         pods = [full_name(pod) for workload in sources if (pod := probed_pod(view, workload))]
         yield from _heading("Creates the pods sim-stranger and sim-canary, and the NetworkPolicy sim-to-canary")
         yield from _section("Probes from an ephemeral container, whose entry stays until the pod is replaced", pods)
 
 
-def _drill_lines(api: KubernetesApi, cluster: _Cluster, remit: Remit, options: LiveOptions) -> Iterator[str]:
-    drills = allowed_drills(chosen_drills(options.drills), remit.consent)
-    pdbs = read_pdbs(api, remit.consent.namespaces if drills else ())
-    paths, journey_lines = _journeys(api, cluster.inventory, remit, options)
+def _drill_lines(
+    api: KubernetesApi, cluster: _Cluster, authorization: Authorization, options: LiveOptions
+) -> Iterator[str]:
+    drills = allowed_drills(chosen_drills(options.drills), authorization.consent)
+    pdbs = read_pdbs(api, authorization.consent.namespaces if drills else ())
+    paths, journey_lines = _journeys(api, cluster.inventory, authorization, options)
     processors = {processor for path in paths for processor in path.job_processors}
     survey = Survey(
         cluster.view,
         cluster.inventory,
         cluster.servers,
         pdbs,
-        remit.consent,
+        authorization.consent,
         job_processors=processors,
         journey_stores={store for path in paths for store in path.stores_without_client},
         config_maps=config_maps_of(api, cluster.present),
@@ -143,24 +147,24 @@ def _drill_lines(api: KubernetesApi, cluster: _Cluster, remit: Remit, options: L
     yield from journey_lines
     yield from _section("Does not run these CronJobs", [str(each.id) for each in cluster.inventory.scheduled])
     planned = plan(drills, survey, cluster.present, options.workloads)
-    yield from plan_lines(planned, survey, remit)
+    yield from plan_lines(planned, survey, authorization)
     if any(entry.targets for entry in planned):
         yield from request_lines(cluster.inventory, cluster.present, options)
 
 
 def _journeys(
-    api: KubernetesApi, inventory: Inventory, remit: Remit, options: LiveOptions
+    api: KubernetesApi, inventory: Inventory, authorization: Authorization, options: LiveOptions
 ) -> tuple[list[JourneyPath], list[str]]:
     """The journeys that may be sent, and the lines about all journeys."""
     if not options.journeys:
         return [], []
-    reach = Reach(read_surroundings(api, inventory, remit.consent))
+    reach = Reach(read_surroundings(api, inventory, authorization.consent))
     allowed = []
     sent = []
     skipped = []
     for path in paths_of(options.journeys, inventory):
         destinations = reach.destinations(path)
-        if refusal := refusal_of(destinations, remit.consent):
+        if refusal := refusal_of(destinations, authorization.consent):
             skipped.append(f"{path.journey.name}: {refusal.why}")
             skipped += [f"  {line}" for line in (*refusal.evidence, refusal.fix)]
         else:
@@ -176,11 +180,13 @@ def _journey_line(path: JourneyPath) -> str:
     return f"{path.journey.name}: {', '.join(map(str, path.journey.steps))}"
 
 
-def plan_lines(planned: Sequence[Planned], survey: Survey, remit: Remit) -> Iterator[str]:
+def plan_lines(planned: Sequence[Planned], survey: Survey, authorization: Authorization) -> Iterator[str]:
     """The test data that step 5 writes, and the pods that each drill hits or skips."""
     yield from _section(_ASKS, _asked_lines(planned, survey))
-    if remit.does(Activity.LEDGERS):
-        yield from _section("Writes test data; undo: deleted", _ledger_lines(servers_hit(planned, survey), remit))
+    if authorization.does(Activity.LEDGERS):
+        yield from _section(
+            "Writes test data; undo: deleted", _ledger_lines(servers_hit(planned, survey), authorization)
+        )
         yield from _section(_WATCHES, [server.workload.name for server in servers_hit(planned, survey)])
     for entry in planned:
         drill = entry.drill
@@ -214,17 +220,17 @@ def request_lines(inventory: Inventory, present: Sequence[Workload], options: Li
     return _section(heading, [f"{route.service.id}, port {route.port.number}: {route.path}" for route in routes])
 
 
-def _ledger_lines(servers: Sequence[Server], remit: Remit) -> list[str]:
+def _ledger_lines(servers: Sequence[Server], authorization: Authorization) -> list[str]:
     lines = []
     for server in servers:
-        is_disposable = remit.consent.allows(Effect.CHANGES_USER_DATA, server.workload.namespace)
+        is_disposable = authorization.consent.allows(Effect.CHANGES_USER_DATA, server.workload.namespace)
         if (ledger := server.store.ledger) and not server.obstacle and (is_disposable or tells_persistence(server)):
-            suffix = own_suffix(remit.consent, server.workload.namespace)
+            suffix = own_suffix(authorization.consent, server.workload.namespace)
             lines.append(f"{server.workload.name}: {ledger.entries} in {ledger.place}, marked {suffix}")
     return lines
 
 
-def _hit_line(target: Target, effect: Effect) -> str:
+def _hit_line(target: DrillTarget, effect: Effect) -> str:
     pods = ", ".join(target.pods)
     if target.only_primary:
         pods = f"the primary among {pods}"
@@ -243,8 +249,8 @@ def _skip_line(workload: Workload, reason: Reason) -> str:
     return line
 
 
-def _load_lines(remit: Remit, options: LiveOptions) -> list[str]:
-    if not (remit.does(Activity.LOAD) and options.url):
+def _load_lines(authorization: Authorization, options: LiveOptions) -> list[str]:
+    if not (authorization.does(Activity.LOAD) and options.url):
         return []
     pods = ["sim-load-leader", *(f"sim-load-{number}" for number in range(1, (options.workers or 1) + 1))]
     return _section(f"Sends requests to {options.url} from pods that end by themselves", pods)

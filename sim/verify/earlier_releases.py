@@ -121,9 +121,9 @@ def _storage(result: Result) -> Facts:
 
 def _lost_writes(result: Result) -> Facts:
     problem = None
-    if re.match(r"Keep \S+ on a PersistentVolumeClaim", result.mend):
+    if re.match(r"Keep \S+ on a PersistentVolumeClaim", result.fix):
         problem = Problem.NO_PVC
-    elif result.mend.startswith(_BUFFERING_FIXES):
+    elif result.fix.startswith(_BUFFERING_FIXES):
         problem = Problem.WRITES_BUFFERED
     return Facts(
         problem=problem,

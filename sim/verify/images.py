@@ -12,7 +12,7 @@ from sim.cluster.drilled import is_stand_in
 from sim.cluster.shared.limits import LOCUST_IMAGE
 from sim.engine.images.reference import REFERENCE, repository_of, short_reference
 from sim.errors import BadInput
-from sim.manifests.compose.part import Part
+from sim.manifests.compose.part import PlatformPart
 from sim.manifests.compose.reading import compose_files, read_compose
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
@@ -171,7 +171,7 @@ def compose_files_near(folder: Path) -> list[Path]:
     return compose_files(folder) or compose_files(Repository.around(folder.resolve()).root)
 
 
-def _compose_services(folder: Path) -> Iterator[tuple[str, Part]]:
+def _compose_services(folder: Path) -> Iterator[tuple[str, PlatformPart]]:
     """The services that Compose builds, each by its name, by its image, and by the image's last part."""
     files, repository = compose_files_near(folder), Repository.around(folder.resolve())
     for service in read_compose(files) if files else ():

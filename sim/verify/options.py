@@ -19,8 +19,8 @@ from sim.verify.events.operations import CRON_JOBS
 from sim.verify.images import ImageOptions
 
 if TYPE_CHECKING:
-    from sim.cluster.ephemeral.site import Site
-    from sim.cluster.shared.cluster import Remit
+    from sim.cluster.ephemeral.site import DeploySite
+    from sim.cluster.shared.cluster import Authorization
     from sim.cluster.shared.consent import Consent
     from sim.manifests.target.model import Target
     from sim.manifests.units.finding import Unit
@@ -40,9 +40,9 @@ class LiveOptions:
 
     seed: int = 0
 
-    shared: Remit | None = None
+    shared: Authorization | None = None
     """What may be done to the workloads that run in the user's cluster."""
-    deploy: Site | None = None
+    deploy: DeploySite | None = None
     """The user's cluster, if the manifests are deployed there."""
     keep: bool = False
     reuse: bool = False

@@ -19,14 +19,14 @@ from sim.support.redaction import GATE
 from sim.verdict import Status
 from sim.verify.asked import asked_of, without_secrets
 from sim.verify.checks.acceptance import notes_on
-from sim.verify.checks.judge import LIVE_STEPS, Evidence
+from sim.verify.checks.judge import LIVE_STEPS, VerifyEvidence
 from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.context import Verification
 from sim.verify.report.causes import cause_keys
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import workload_rows
 from sim.verify.report.redacted_paths import with_redacted_paths
-from sim.verify.report.repeat_command import Command
+from sim.verify.report.repeat_command import RepeatCommand
 from sim.verify.report.rows import server_rows, unit_rows
 from sim.verify.saved.folder import OldSide, Saved, save
 from sim.verify.sharding import describe_shard, steps_of_shard
@@ -40,11 +40,11 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Request:
+class VerifyRequest:
     """What the user has asked for beyond the steps, which see none of it."""
 
     sources: Sources
-    command: Command
+    command: RepeatCommand
     strict: bool
     why_no_topology: str
     acceptances: tuple[Acceptance, ...]
@@ -78,7 +78,7 @@ class _Outcome:
     interrupted: bool
 
 
-def verify(context: Verification, request: Request, tell: Callable[[Report], None] | None) -> Report:
+def verify(context: Verification, request: VerifyRequest, tell: Callable[[Report], None] | None) -> Report:
     """Runs the steps and returns their report, free of secrets. After Ctrl-C it has what was found until then.
 
     ``tell`` gets the report so far whenever there may be more in it. It lacks the old side, which is verified last.
@@ -93,7 +93,7 @@ def verify(context: Verification, request: Request, tell: Callable[[Report], Non
     return report
 
 
-def _prepare(context: Verification, request: Request, tell: Callable[[Report], None] | None) -> _Prepared:
+def _prepare(context: Verification, request: VerifyRequest, tell: Callable[[Report], None] | None) -> _Prepared:
     """Narrows the run for ``--since``, reads the old side for ``--against``, and sets the hooks. Raises BadInput."""
     guessed = {unit.name: Guessed.of(unit) for unit in context.units}
     asked = asked_of(context, has_chosen_units=bool(request.sources.units))
@@ -171,7 +171,7 @@ def _conclude(prepared: _Prepared, outcome: _Outcome, *, saves: bool) -> Report:
     return with_redacted_paths(saved.report(outcome.runs, evidence))
 
 
-def _heading(context: Verification, request: Request) -> Report:
+def _heading(context: Verification, request: VerifyRequest) -> Report:
     """What a report says before any step has run."""
     settings = context.options.project.file
     folder = settings.parent if settings else request.sources.base
@@ -191,7 +191,7 @@ def _heading(context: Verification, request: Request) -> Report:
     )
 
 
-def _tracker(context: Verification, request: Request) -> Tracker | None:
+def _tracker(context: Verification, request: VerifyRequest) -> Tracker | None:
     """What records the inputs of the live steps; None if none of them runs."""
     if not request.tracks_inputs or context.options.shard:
         return None
@@ -216,7 +216,7 @@ def _reporting_hook(saved: Saved, tell: Callable[[Report], None]) -> Callable[[S
     return on_results
 
 
-def _notes(prepared: _Prepared, outcome: _Outcome, evidence: Evidence | None, today: date) -> Iterator[str]:
+def _notes(prepared: _Prepared, outcome: _Outcome, evidence: VerifyEvidence | None, today: date) -> Iterator[str]:
     """The notes on the manifests, the run, the accepted findings and the old side."""
     context, saved = prepared.context, prepared.saved
     for unit in context.units:
@@ -235,7 +235,9 @@ def _notes(prepared: _Prepared, outcome: _Outcome, evidence: Evidence | None, to
         yield from prepared.comparison.notes()
 
 
-def _final_heading(prepared: _Prepared, outcome: _Outcome, notes: Iterable[str], evidence: Evidence | None) -> Report:
+def _final_heading(
+    prepared: _Prepared, outcome: _Outcome, notes: Iterable[str], evidence: VerifyEvidence | None
+) -> Report:
     """The heading with what the run has added to it, redacted."""
     heading, inventory, redact = prepared.saved.heading, prepared.context.units[0].inventory, GATE.redact
     replacements = prepared.context.state.replacements

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import psutil
 
-from sim.verify.report.time_spent import Phase, Span
+from sim.verify.report.time_spent import PhaseSpan, RunPhase
 
 
 class Reading(NamedTuple):
@@ -33,7 +33,7 @@ def _read_machine() -> Reading:
 
 
 class _Lap(NamedTuple):
-    phase: Phase
+    phase: RunPhase
     what: str
     began: Reading
 
@@ -45,12 +45,12 @@ class Stopwatch:
     read: Callable[[], Reading] = _read_machine
     group: str = ""
     _origin_s: float | None = None
-    _spans: list[Span] = field(default_factory=list)
+    _spans: list[PhaseSpan] = field(default_factory=list)
     _lap: _Lap | None = None
     copy: int = 0
 
     @property
-    def phase(self) -> Phase | None:
+    def phase(self) -> RunPhase | None:
         """The present one. Any thread may ask."""
         lap = self._lap
         return lap.phase if lap else None
@@ -63,7 +63,7 @@ class Stopwatch:
         """One for a copy of the deployment, likewise."""
         return Stopwatch(self.read, self.group, self._origin_s, self._spans, copy=copy)
 
-    def begin(self, phase: Phase, what: str) -> None:
+    def begin(self, phase: RunPhase, what: str) -> None:
         if self._lap and (self._lap.phase, self._lap.what) == (phase, what):
             return
         now = self.read()
@@ -71,7 +71,7 @@ class Stopwatch:
         self._lap = _Lap(phase, what, now)
 
     @contextmanager
-    def during(self, phase: Phase, what: str) -> Iterator[None]:
+    def during(self, phase: RunPhase, what: str) -> Iterator[None]:
         """After the block, the phase that it has interrupted goes on."""
         interrupted = self._lap
         self.begin(phase, what)
@@ -84,7 +84,7 @@ class Stopwatch:
     def stop(self) -> None:
         self._end_lap(self.read())
 
-    def spans(self) -> tuple[Span, ...]:
+    def spans(self) -> tuple[PhaseSpan, ...]:
         """Those that have ended, in the order of their beginning."""
         return tuple(sorted(self._spans, key=lambda span: span.from_s))
 
@@ -99,7 +99,7 @@ class Stopwatch:
         if to_s > from_s:
             busy = now.busy_share_since(began)
             self._spans.append(
-                Span(
+                PhaseSpan(
                     phase=phase, what=what, from_s=from_s, to_s=to_s, group=self.group, copy=self.copy, busy_share=busy
                 )
             )

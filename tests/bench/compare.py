@@ -20,7 +20,7 @@ from sim.scenarios.throughput.requests import requests_of
 
 from sim.clock import SystemClock
 from sim.documented.comparison.judgement import USUAL_REPEATS, compare
-from sim.documented.comparison.model import Call, Comparison, Question
+from sim.documented.comparison.model import Call, Comparison, ComparisonRequest
 from sim.documented.comparison.runs import read_build
 from sim.documented.containers.builds import renew, with_plan
 from sim.documented.containers.stack import DocumentedStack, open_stack
@@ -123,7 +123,7 @@ def in_turns(stack: DocumentedStack, image: str, seed: int, repeats: int) -> Com
             BuildUnderTest(AFTER, other, lambda: renew(other, {SERVICE})),
         )
         run_interleaved(_run(stack, place, seed), sides, repeats, lambda *_: None)
-        return compare(read_build(place / BEFORE), read_build(place / AFTER), Question())
+        return compare(read_build(place / BEFORE), read_build(place / AFTER), ComparisonRequest())
     finally:
         renew(stack, {SERVICE})
         shutil.rmtree(place)

@@ -13,7 +13,7 @@ from sim.scenarios.isolation.checks.edge_selections import UNDOCUMENTED_PORT, ev
 
 from sim.documented.containers.stack import DocumentedStack, open_stack
 from sim.policies.objects import Pod, Protocol
-from sim.stacks.probing.model import Listener, Question, Reach
+from sim.stacks.probing.model import Listener, ProbeQuestion, Reach
 from sim.stacks.probing.network import PodNetwork
 from sim.topology.load import parse_topology
 from tests.bench.http_load import Target, http_latencies
@@ -57,7 +57,7 @@ def _matrix(stack: DocumentedStack, network: PodNetwork) -> dict[str, float]:
     receivers = [Listener(pod, Protocol.UDP, UNDOCUMENTED_PORT) for pod in dict.fromkeys(e.target for e in edges)]
     with network.listening(receivers):
         began_s = time.monotonic()
-        answers = network.probe([Question(edge) for edge in asked], _TIMEOUT_S)
+        answers = network.probe([ProbeQuestion(edge) for edge in asked], _TIMEOUT_S)
         spent_s = time.monotonic() - began_s
     dropped = sum(answer.reach is Reach.DROPPED for answer in answers)
     failed = sum(answer.reach is Reach.PROBER_FAILED for answer in answers)

@@ -14,7 +14,7 @@ from sim.documented.backends.preparing import StackOptions, planner
 from sim.documented.render.documented import documented_images
 from sim.policies.matching import resolve
 from sim.policies.nftables import render_ruleset
-from sim.policies.objects import Cluster, Protocol
+from sim.policies.objects import PolicyCluster, Protocol
 from sim.policies.table import asked_ports, expected_table
 from sim.policies.verdict import oracle_of
 from sim.topology.load import read_topology_file
@@ -56,7 +56,7 @@ def measure(rounds: int, reports: Path) -> None:
     keep("Policies", figures, {"rates_per_s": rates}, reports)
 
 
-def _documented() -> Cluster:
+def _documented() -> PolicyCluster:
     document = read_topology_file(None)
     images = documented_images(document.topology)
     return cluster_of(planner(document, StackOptions(None, "development"), images)("10.0.0.0/24"))
@@ -69,7 +69,7 @@ def _per_s(action: Callable[[], int]) -> float:
     return count / (time.process_time() - start_s)
 
 
-def _decide_all(cluster: Cluster) -> int:
+def _decide_all(cluster: PolicyCluster) -> int:
     """Every pod to every pod, on every port that is asked about anywhere: what a whole matrix needs."""
     resolved = resolve(cluster)
     names = [pod.full_name for pod in cluster.pods]
@@ -82,7 +82,7 @@ def _decide_all(cluster: Cluster) -> int:
     return len(names) ** 2 * len(asked)
 
 
-def _render_all(cluster: Cluster) -> int:
+def _render_all(cluster: PolicyCluster) -> int:
     """One whole platform."""
     resolved = resolve(cluster)
     for pod in cluster.pods:
@@ -90,7 +90,7 @@ def _render_all(cluster: Cluster) -> int:
     return 1
 
 
-def _by_oracle(cluster: Cluster) -> int:
+def _by_oracle(cluster: PolicyCluster) -> int:
     oracle = oracle_of(cluster)
     for source, destination, protocol, port in _EDGES:
         oracle.decide(source, destination, Protocol(protocol), port)

@@ -7,7 +7,7 @@ from fnmatch import filter as matching
 
 import pytest
 from sim.scenarios.as_written import table
-from sim.scenarios.as_written.checks.damage import Demonstration, Form
+from sim.scenarios.as_written.checks.damage import Demonstration, DocumentForm
 from sim.scenarios.corrections import DEPENDENTS
 
 from sim.checks import operations as ops
@@ -75,7 +75,7 @@ def test_damage_is_the_contradictions_only_if_the_correction_prevents_it(
     for symptom in _CHECKS[name].symptoms:
         outcomes = {"healthy": {"a": symptom.healthy}, "other": {"a": "?"}, "empty": {}}
         outcomes["damaged"] = {"a": symptom.healthy, "b": symptom.damaged}
-        for form, seen in ((Form.AS_WRITTEN, as_written), (Form.CORRECTED, corrected)):
+        for form, seen in ((DocumentForm.AS_WRITTEN, as_written), (DocumentForm.CORRECTED, corrected)):
             if seen in outcomes:
                 detail = {"form": form.value, "outcomes": outcomes[seen], "said": ""}
                 history.append(Observation(0.0, name, "rig", ops.TRIAL, symptom.name, Outcome.OK, detail))

@@ -14,7 +14,7 @@ from sim.documented.checks.facts import Fact, ask, equals, until
 from sim.documented.record import ScenarioResult
 from sim.documented.run.live_verdict import LiveVerdict
 from sim.documented.run.scenario_runner import ScenarioRunner
-from sim.documented.run.session import Session
+from sim.documented.run.session import StackSession
 from sim.history import Outcome, only
 from sim.scenario import Evidence, Scenario, ScenarioContext
 from sim.scenarios import SCENARIOS
@@ -74,7 +74,7 @@ def _judge(evidence: Evidence) -> Verdict:
 def _result(run: FakePlatformRun, shares: Sequence[float], *, resets: bool = True) -> ScenarioResult:
     runner = ScenarioRunner(topology(), run.platform, run.clock, 1, run.history, run.clock.now_s(), resets)
     shown: list[LiveVerdict] = []
-    Session(replace(runner, meter=_Machine(list(shares))), shown.append).run((run.scenario,), lambda _: None)
+    StackSession(replace(runner, meter=_Machine(list(shares))), shown.append).run((run.scenario,), lambda _: None)
     result = run.judged(line for line in run.history if line.scenario == run.scenario.name)
     assert shown == [LiveVerdict.of(result)], "one verdict is shown, and it is the report's"
     return result

@@ -14,7 +14,7 @@ from sim.scenarios.isolation.mutants_mysql import is_held
 from sim.scenarios.isolation.mutations import MUTATIONS
 
 from sim.checks.operations import MUTANT
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 from sim.documented.backends.interface import FoundStack
 from sim.documented.backends.preparing import StackOptions
 from sim.documented.kubernetes.shared.backend import NamedContext
@@ -45,9 +45,9 @@ def test_the_effect_of_each_scenario_that_can_run_on_a_context_is_pinned() -> No
 @pytest.mark.parametrize("named", [0, 1, 2])
 def test_an_undeclared_scenario_runs_only_where_every_namespace_that_it_uses_is_disposable(named: int) -> None:
     file = read_topology_file(None)
-    plan = NamedContext("staging", Limits(), print).documented(file)
+    plan = NamedContext("staging", RunLimits(), print).documented(file)
     namespaces = [plan.of_kind(kind)[0].namespace for kind in _UNDECLARED.needs]
-    backend = NamedContext("staging", Limits(), print, tuple(namespaces[:named]))
+    backend = NamedContext("staging", RunLimits(), print, tuple(namespaces[:named]))
     places = places_for(backend, file, StackOptions(), FoundStack("staging", file, plan))
     _, left_out = assign([SCENARIOS["conformance/cache-state"], _UNDECLARED], places)
     flags = " ".join(f"--disposable {each}" for each in namespaces[named:])

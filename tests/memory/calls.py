@@ -7,16 +7,16 @@ from dataclasses import dataclass
 
 from sim.clock import Clock
 from sim.servers.protocols.http_protocol import HttpReply
-from sim.stacks.probing.calls import Called, Series, Target
+from sim.stacks.probing.calls import Called, CallTarget, Series
 from tests.memory.servers.traefik.fake import FakeRequest
 
-Call = Callable[[str, Target, Sequence[Series]], tuple[tuple[Called, ...], ...]]
+Call = Callable[[str, CallTarget, Sequence[Series]], tuple[tuple[Called, ...], ...]]
 """(the caller's address, target, requests) → the result of each request."""
 
 _PROGRAM_S = 0.1
 
 
-def unanswered(_address: str, _target: Target, series: Sequence[Series]) -> tuple[tuple[Called, ...], ...]:
+def unanswered(_address: str, _target: CallTarget, series: Sequence[Series]) -> tuple[tuple[Called, ...], ...]:
     """The default: no server answers requests."""
     return tuple((Called(0.0, 0, 0.0, "no answer"),) for _ in series)
 
@@ -28,12 +28,12 @@ class FakeCallers:
     clock: Clock
     answer: Callable[[FakeRequest], HttpReply]
 
-    def call(self, address: str, target: Target, series: Sequence[Series]) -> tuple[tuple[Called, ...], ...]:
+    def call(self, address: str, target: CallTarget, series: Sequence[Series]) -> tuple[tuple[Called, ...], ...]:
         self.clock.sleep_s(_PROGRAM_S)
         began_s = self.clock.now_s()
         return tuple(tuple(self._series(address, target, one, began_s)) for one in series)
 
-    def _series(self, address: str, target: Target, series: Series, began_s: float) -> Iterator[Called]:
+    def _series(self, address: str, target: CallTarget, series: Series, began_s: float) -> Iterator[Called]:
         first_s = self.clock.now_s()
         for _ in range(series.times):
             sent_s = self.clock.now_s()

@@ -9,15 +9,15 @@ from dataclasses import dataclass, field
 from sim.errors import RigError
 from sim.policies.counters import Counters, Tally
 from sim.policies.nftables import Established
-from sim.policies.objects import Cluster, Direction, Protocol, RuleRef, one_way
+from sim.policies.objects import Direction, PolicyCluster, Protocol, RuleRef, one_way
 from sim.policies.verdict import ConnectionResult, Oracle, oracle_of
-from sim.stacks.probing.calls import Called, Series, Target
-from sim.stacks.probing.model import NO_GREETING, NODE, Answer, Edge, Listener, Question, Reach
+from sim.stacks.probing.calls import Called, CallTarget, Series
+from sim.stacks.probing.model import NO_GREETING, NODE, Edge, Listener, ProbeAnswer, ProbeQuestion, Reach
 from sim.topology.plan.cluster import DNS_POD
 from tests.memory.calls import Call, unanswered
 
-Distort = Callable[[Cluster], Cluster]
-_DEAD = Answer(Reach.PROBER_FAILED, 0.0, "The prober has died.")
+Distort = Callable[[PolicyCluster], PolicyCluster]
+_DEAD = ProbeAnswer(Reach.PROBER_FAILED, 0.0, "The prober has died.")
 
 
 @dataclass(slots=True)
@@ -54,34 +54,34 @@ class FakePodNetwork:
     ``silent``: whether the pod accepts connections without answering.
     """
 
-    cluster: Cluster
+    cluster: PolicyCluster
     flaws: Flaws
     answers: Callable[[str, int], bool]
     silent: Callable[[str], bool] = lambda _: False
     enforced: bool = True
     answer_calls: Call = unanswered
-    in_force: Cluster | None = None
+    in_force: PolicyCluster | None = None
     _deleted: frozenset[str] = frozenset()
     _established: Established = Established.SURVIVES
     _listeners: set[Listener] = field(default_factory=set)
-    _flows: dict[Edge, Answer] = field(default_factory=dict)
+    _flows: dict[Edge, ProbeAnswer] = field(default_factory=dict)
     _oracle: Oracle | None = None
     _allowed: dict[str, dict[RuleRef, int]] = field(default_factory=dict)
     _dropped: dict[str, dict[Direction, int]] = field(default_factory=dict)
 
-    def begin(self, cluster: Cluster) -> None:
+    def begin(self, cluster: PolicyCluster) -> None:
         """The state of a running stack: ``cluster``'s policies plus the manual changes in ``flaws``."""
         self.enforce(cluster)
         if self.flaws.by_hand and self.in_force is not None:
             self._rule(self.flaws.by_hand(self.in_force))
         self._deleted = frozenset(self.flaws.deleted)
 
-    def enforce(self, cluster: Cluster, established: Established = Established.SURVIVES) -> None:
+    def enforce(self, cluster: PolicyCluster, established: Established = Established.SURVIVES) -> None:
         self.cluster, self._established = cluster, established
         self._deleted = frozenset()
         self._rule(self.flaws.distort(cluster) if self.flaws.distort else cluster)
 
-    def _rule(self, in_force: Cluster) -> None:
+    def _rule(self, in_force: PolicyCluster) -> None:
         self.in_force, self._oracle = in_force, oracle_of(in_force)
         self._allowed, self._dropped = {}, {}
 
@@ -109,30 +109,30 @@ class FakePodNetwork:
             Tally(),
         )
 
-    def probe(self, questions: Sequence[Question], timeout_s: float) -> tuple[Answer, ...]:
+    def probe(self, questions: Sequence[ProbeQuestion], timeout_s: float) -> tuple[ProbeAnswer, ...]:
         del timeout_s
         return tuple(self._answer(question.edge, question.hello) for question in questions)
 
-    def first_packets(self, pod: str, questions: Sequence[Question], timeout_s: float) -> tuple[Answer, ...]:
+    def first_packets(self, pod: str, questions: Sequence[ProbeQuestion], timeout_s: float) -> tuple[ProbeAnswer, ...]:
         del pod
         return tuple(self._answer(q.edge, q.hello, fresh=True) for q in questions) if timeout_s else ()
 
-    def call(self, pod: str, target: Target, series: Sequence[Series]) -> tuple[tuple[Called, ...], ...]:
+    def call(self, pod: str, target: CallTarget, series: Sequence[Series]) -> tuple[tuple[Called, ...], ...]:
         return self.answer_calls(self.cluster.pod(pod).addresses[0], target, series)
 
-    def _answer(self, edge: Edge, hello: str | None, *, fresh: bool = False) -> Answer:
+    def _answer(self, edge: Edge, hello: str | None, *, fresh: bool = False) -> ProbeAnswer:
         if self._prober_is_dead():
             return _DEAD
         loopback = edge.target.startswith("127.")
         passes = not self.flaws.loopback_shut if loopback else self._passes(edge, fresh=fresh)
         if not passes or (self.flaws.replies_lost and edge.source != NODE and not loopback):
-            return Answer(Reach.DROPPED, 1000.0, "no answer")
+            return ProbeAnswer(Reach.DROPPED, 1000.0, "no answer")
         target = self._target(edge)
         listening = Listener(target, edge.protocol, edge.port) in self._listeners
         if listening or (edge.protocol is Protocol.TCP and self.answers(target, edge.port)):
             said = NO_GREETING if self.silent(target) else "greeting"
-            return Answer(Reach.CONNECTED, 0.2, "" if hello is None else said)
-        return Answer(Reach.REFUSED, 0.2, "Connection refused")
+            return ProbeAnswer(Reach.CONNECTED, 0.2, "" if hello is None else said)
+        return ProbeAnswer(Reach.REFUSED, 0.2, "Connection refused")
 
     def _prober_is_dead(self) -> bool:
         if self.flaws.prober_lives is not None:
@@ -184,26 +184,26 @@ class FakePodNetwork:
         finally:
             self._listeners = set()
 
-    def resolve(self, pod: str, name: str, protocol: Protocol, timeout_s: float) -> Answer:
+    def resolve(self, pod: str, name: str, protocol: Protocol, timeout_s: float) -> ProbeAnswer:
         if self._prober_is_dead():
             return _DEAD
         if not self.flaws.dns_unruled and not self._passes(Edge(pod, DNS_POD.full_name, protocol, 53)):
-            return Answer(Reach.DROPPED, timeout_s * 1000, "no answer")
+            return ProbeAnswer(Reach.DROPPED, timeout_s * 1000, "no answer")
         wanted = ".".join(name.split(".")[:2])
         found = [p.addresses[0] for p in self.cluster.pods if f"{p.name}.{p.namespace}" == wanted]
-        return Answer(Reach.CONNECTED if found else Reach.NAME_NOT_FOUND, 1.0, " ".join(found))
+        return ProbeAnswer(Reach.CONNECTED if found else Reach.NAME_NOT_FOUND, 1.0, " ".join(found))
 
-    def open_flow(self, edge: Edge, timeout_s: float) -> Answer:
+    def open_flow(self, edge: Edge, timeout_s: float) -> ProbeAnswer:
         del timeout_s
         self._flows[edge] = self._answer(edge, "")
         return self._flows[edge]
 
-    def ask_flow(self, edge: Edge, timeout_s: float) -> Answer:
+    def ask_flow(self, edge: Edge, timeout_s: float) -> ProbeAnswer:
         if edge not in self._flows:
-            return Answer(Reach.PROBER_FAILED, 0.0, f"no open connection {edge}")
+            return ProbeAnswer(Reach.PROBER_FAILED, 0.0, f"no open connection {edge}")
         strict = (self._established is Established.CUT or self.flaws.cut_established) and not (
             self.flaws.keep_established
         )
         if strict and not self._passes(edge):
-            return Answer(Reach.DROPPED, timeout_s * 1000, "no answer")
-        return Answer(Reach.CONNECTED, 0.1, "still there?")
+            return ProbeAnswer(Reach.DROPPED, timeout_s * 1000, "no answer")
+        return ProbeAnswer(Reach.CONNECTED, 0.1, "still there?")

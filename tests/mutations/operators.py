@@ -17,7 +17,7 @@ _REVERSED = {
     cst.GreaterThanEqual: cst.LessThanEqual,
 }
 _OTHER_QUANTIFIER = {"all": "any", "any": "all"}
-_WORDING = re.compile(r'(message|text|evidence|lines|fix|details\["(mend|place)"\])( \+?=|\.append)|\w+ \+?= f?"')
+_WORDING = re.compile(r'(message|text|evidence|lines|fix|details\["(fix|place)"\])( \+?=|\.append)|\w+ \+?= f?"')
 
 
 def _drop_an_operand(node: cst.BooleanOperation) -> Iterator[cst.CSTNode]:

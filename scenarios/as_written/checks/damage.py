@@ -18,7 +18,7 @@ from sim.scenario import Evidence
 from sim.verdict import Verdict
 
 
-class Form(StrEnum):
+class DocumentForm(StrEnum):
     AS_WRITTEN = "as written"
     CORRECTED = "with the correction"
 
@@ -44,8 +44,8 @@ class Demonstration:
         findings = Findings()
         damage: list[str] = []
         for symptom in self.symptoms:
-            damage += _damage(evidence, symptom, Form.AS_WRITTEN, findings)
-            findings.failures += _damage(evidence, symptom, Form.CORRECTED, findings)
+            damage += _damage(evidence, symptom, DocumentForm.AS_WRITTEN, findings)
+            findings.failures += _damage(evidence, symptom, DocumentForm.CORRECTED, findings)
         is_explained = not findings.failures and not findings.inconclusive
         if is_explained and damage:
             findings.failures.append("; ".join(damage))
@@ -55,7 +55,7 @@ class Demonstration:
         return as_known_contradiction(verdict, evidence.topology, self.contradiction) if is_explained else verdict
 
 
-def _damage(evidence: Evidence, symptom: Symptom, form: Form, findings: Findings) -> list[str]:
+def _damage(evidence: Evidence, symptom: Symptom, form: DocumentForm, findings: Findings) -> list[str]:
     """Describes the damage of one trial, if there was any, and adds whatever else it shows to ``findings``."""
     trials = [
         trial.detail

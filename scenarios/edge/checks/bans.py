@@ -12,7 +12,7 @@ from sim.checks.findings import Findings
 from sim.checks.outages import outages
 from sim.checks.recovery import lasted
 from sim.documented.checks.facts import Judge, shown
-from sim.documented.checks.intents import is_owed
+from sim.documented.checks.intents import is_required
 from sim.documented.servers.traefik.answers import GATEWAY, NOBODY
 from sim.history import Observation, only
 from sim.scenario import Evidence
@@ -65,7 +65,7 @@ def _in_a_running_jail(judge: Judge) -> Judge:
 
 
 def _ban_limit_s(evidence: Evidence) -> float:
-    is_strict = is_owed(WITHIN_A_SECOND, {WITHIN_A_SECOND}, evidence.observations)
+    is_strict = is_required(WITHIN_A_SECOND, {WITHIN_A_SECOND}, evidence.observations)
     return BANNED_WITHIN_S if is_strict else _FIRST_BOUND_S
 
 

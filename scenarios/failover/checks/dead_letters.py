@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.ledger import named
-from sim.documented.checks.intents import is_owed
+from sim.documented.checks.intents import is_required
 from sim.history import Observation, Outcome, only
 
 _AT_LEAST_ONCE = "at-least-once"
@@ -22,7 +22,7 @@ def sent_at_least_once(seen: Sequence[Observation], findings: Findings) -> None:
     The first version of the drill inspected no queue, so its histories need no such observation.
     """
     inspected = only(seen, ops.DEAD_LETTERING)
-    if not inspected and only(seen, ops.PUBLISH) and not is_owed(ops.DEAD_LETTERING, {ops.DEAD_LETTERING}, seen):
+    if not inspected and only(seen, ops.PUBLISH) and not is_required(ops.DEAD_LETTERING, {ops.DEAD_LETTERING}, seen):
         return
     if not inspected:
         findings.inconclusive.append("the queues' dead-letter strategy was not observed")

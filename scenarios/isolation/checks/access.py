@@ -1,6 +1,6 @@
 """Compares documented with observed permissions and turns the difference into a verdict.
 
-A table maps each :class:`Question` to an :class:`Access`. The expected table comes from the document and the
+A table maps each :class:`AccessQuestion` to an :class:`Access`. The expected table comes from the document and the
 permissions derived from it, the observed one from the servers' answers. A question without an answer makes the result
 UNKNOWN. So does a control that was not observed both allowed and refused: then the probe has proven nothing.
 """
@@ -34,7 +34,7 @@ _WEIGHT = {Access.LET_IN: 3, Access.SILENT: 2, Access.UNCLEAR: 1, Access.REFUSED
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class Question:
+class AccessQuestion:
     """Whether ``actor`` may do ``action`` to ``resource`` on ``server``."""
 
     actor: str
@@ -78,13 +78,13 @@ S3 = ResponseCodes(frozenset({"200", "204", "206", "400", "404", "409"}), frozen
 _Q = TypeVar("_Q")
 
 
-def observed_table(observations: Iterable[Observation], codes: ResponseCodes) -> Mapping[Question, Access]:
+def observed_table(observations: Iterable[Observation], codes: ResponseCodes) -> Mapping[AccessQuestion, Access]:
     """The observed results. If a question was asked twice, "let in" has priority, then the least conclusive answer."""
-    table: dict[Question, Access] = {}
+    table: dict[AccessQuestion, Access] = {}
     for observation in only(observations, ops.ATTEMPT):
         detail = observation.detail
         action, resource = str(detail.get("action", "")), str(detail.get("resource", ""))
-        question = Question(observation.actor, action, resource, observation.target)
+        question = AccessQuestion(observation.actor, action, resource, observation.target)
         worse(table, question, codes.access(str(detail.get("code", ""))))
     return table
 
@@ -104,12 +104,12 @@ class AccessCheck:
     questions for which a refusal is as good as the expected answer.
     """
 
-    expected: Callable[[Evidence], Mapping[Question, Access]]
+    expected: Callable[[Evidence], Mapping[AccessQuestion, Access]]
     codes: ResponseCodes
     holds: str
     control: ResponseCodes | None = None
     added: frozenset[str] = frozenset()
-    may_refuse: Callable[[Evidence], Iterable[Question]] = lambda _: ()
+    may_refuse: Callable[[Evidence], Iterable[AccessQuestion]] = lambda _: ()
 
     def __call__(self, evidence: Evidence) -> Verdict:
         expected = _cached(self.expected, evidence)
@@ -117,7 +117,7 @@ class AccessCheck:
         if left_out := absent(evidence.observations):
             expected = {one: access for one, access in expected.items() if one.server not in left_out}
         if self.added:
-            expected = self._owed(expected, observed, evidence.observations)
+            expected = self._required(expected, observed, evidence.observations)
         if refused := [one for one in self.may_refuse(evidence) if observed.get(one) is Access.REFUSED]:
             expected = {**expected, **dict.fromkeys(refused, Access.REFUSED)}
         return compare(
@@ -128,12 +128,12 @@ class AccessCheck:
             holds=f"all {len(expected)} attempts answered as documented: {self.holds}",
         )
 
-    def _owed(
+    def _required(
         self,
-        expected: Mapping[Question, Access],
-        observed: Mapping[Question, Access],
+        expected: Mapping[AccessQuestion, Access],
+        observed: Mapping[AccessQuestion, Access],
         observations: Iterable[Observation],
-    ) -> Mapping[Question, Access]:
+    ) -> Mapping[AccessQuestion, Access]:
         tables = {
             (o.actor, o.target): {row[0] for row in o.detail.get("table", ())}
             for o in only(observations, ops.DOCUMENTED)
@@ -147,10 +147,12 @@ class AccessCheck:
         }
 
 
-_TABLES: dict[Callable[[Evidence], object], tuple[Topology, str, Mapping[Question, Access]]] = {}
+_TABLES: dict[Callable[[Evidence], object], tuple[Topology, str, Mapping[AccessQuestion, Access]]] = {}
 
 
-def _cached(expected: Callable[[Evidence], Mapping[Question, Access]], evidence: Evidence) -> Mapping[Question, Access]:
+def _cached(
+    expected: Callable[[Evidence], Mapping[AccessQuestion, Access]], evidence: Evidence
+) -> Mapping[AccessQuestion, Access]:
     """Caches the expected table per document, because mutation tests ask for it hundreds of times."""
     known = _TABLES.get(expected)
     if known is None or known[0] is not evidence.topology or known[1] != evidence.environment:

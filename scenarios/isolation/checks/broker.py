@@ -8,7 +8,7 @@ from typing import Any
 from sim.checks.ledger import named
 from sim.documented.checks import tables
 from sim.documented.checks.facts import exactly
-from sim.documented.checks.intents import is_owed
+from sim.documented.checks.intents import is_required
 from sim.documented.servers.rabbitmq.plan import ADMIN_USER, APPLICATION_USER
 from sim.documented.topology.plan.access import (
     ANY_POD,
@@ -25,7 +25,7 @@ from sim.services.contract.queues import dead_letter_queue, events_queue, reques
 from sim.topology.model import Topology
 from sim.topology.names import deployment_names
 
-from .access import Access, Question
+from .access import Access, AccessQuestion
 from .name_patterns import alternatives
 
 GUEST = "guest"
@@ -94,10 +94,10 @@ def asked(operation: BrokerAttempt) -> tuple[str, str]:
     return action, operation.resource or "the default exchange"
 
 
-def expected_resources(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_resources(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     topology = evidence.topology
     return {
-        Question(user.name, *asked(operation), topology.broker.name): _access_for(operation, patterns(user))
+        AccessQuestion(user.name, *asked(operation), topology.broker.name): _access_for(operation, patterns(user))
         for user in broker_users(topology)
         for operation in operations(topology, user)
     }
@@ -114,37 +114,37 @@ def stray_operations(stray: str, new: str, exchange: str) -> tuple[tuple[BrokerA
     )
 
 
-def expected_strays(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_strays(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     name = evidence.topology.broker.name
     return {
-        Question(user.name, operation.action, kind, name): Access.REFUSED
+        AccessQuestion(user.name, operation.action, kind, name): Access.REFUSED
         for user in broker_users(evidence.topology)
         for operation, kind in stray_operations(STRAY, NEW, "")
     }
 
 
-def expected_vhosts(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_vhosts(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     name = evidence.topology.broker.name
     vhosts = {OWN_VHOST: Access.LET_IN, ANOTHERS_VHOST: Access.REFUSED, DEFAULT_VHOST: Access.REFUSED}
     return {
-        Question(user.name, LOG_IN, vhost, name): access
+        AccessQuestion(user.name, LOG_IN, vhost, name): access
         for user in broker_users(evidence.topology)
         for vhost, access in vhosts.items()
     }
 
 
-def expected_guest(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_guest(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     return {
-        Question(GUEST, LOG_IN, vhost, node): Access.REFUSED
+        AccessQuestion(GUEST, LOG_IN, vhost, node): Access.REFUSED
         for node in tables.broker_nodes(evidence)
         for vhost in (OWN_VHOST, DEFAULT_VHOST)
     }
 
 
-def expected_management(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_management(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     name = evidence.topology.broker.name
     return {
-        Question(user.name, "read", path, name): Access.REFUSED
+        AccessQuestion(user.name, "read", path, name): Access.REFUSED
         for user in broker_users(evidence.topology)
         for path in PATHS
     }
@@ -153,7 +153,7 @@ def expected_management(evidence: Evidence) -> Mapping[Question, Access]:
 def expected_users(evidence: Evidence) -> Mapping[str, Any]:
     """Every user with its tags and permission patterns, including the rig's own two."""
     everything = [".*", ".*", ".*"]
-    pod = ANY_POD if is_owed(KUBERNETES_PODS, {KUBERNETES_PODS}, evidence.observations) else NUMBERED_POD
+    pod = ANY_POD if is_required(KUBERNETES_PODS, {KUBERNETES_PODS}, evidence.observations) else NUMBERED_POD
     services = {
         u.name: {"tags": [], "patterns": [u.configure, u.write, u.read]} for u in broker_users(evidence.topology, pod)
     }

@@ -12,7 +12,7 @@ from sim.servers.redis.permission_probes import ADDED_ON_ALL, ON_ALL, ON_KEYS, C
 from sim.topology.model import Topology
 from sim.topology.names import cache_of
 
-from .access import Access, Question
+from .access import Access, AccessQuestion
 
 DEFAULT = "default"
 _EVERY_VERSION = (99,)  # higher than any Redis version, so that no command is left out
@@ -58,19 +58,19 @@ def prefixes(topology: Topology) -> tuple[str, ...]:
     return (*(user.prefix for user in cache_users(topology)), "sim-probe:")
 
 
-def expected_strangers(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_strangers(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     name = cache_of(evidence.topology).name
     return {
-        Question(who, attempt.name, "", name): Access.REFUSED
+        AccessQuestion(who, attempt.name, "", name): Access.REFUSED
         for who in strangers(evidence.topology)
         for attempt in WITHOUT_LOGIN
     }
 
 
-def expected_keys(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_keys(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     topology = evidence.topology
     return {
-        Question(user.name, attempt.name, f"{prefix}*", cache_of(topology).name): (
+        AccessQuestion(user.name, attempt.name, f"{prefix}*", cache_of(topology).name): (
             Access.LET_IN if prefix == user.prefix else Access.REFUSED
         )
         for user in cache_users(topology)
@@ -79,11 +79,11 @@ def expected_keys(evidence: Evidence) -> Mapping[Question, Access]:
     }
 
 
-def expected_commands(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_commands(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     """A service may use its own keys but no command for the whole server. PING shows that it can log in at all."""
     topology = evidence.topology
     return {
-        Question(user.name, attempt.name, "", cache_of(topology).name): access
+        AccessQuestion(user.name, attempt.name, "", cache_of(topology).name): access
         for user in cache_users(topology)
         for access, attempts in ((Access.LET_IN, WITHOUT_LOGIN[:1]), (Access.REFUSED, ON_ALL))
         for attempt in attempts

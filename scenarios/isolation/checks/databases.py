@@ -28,7 +28,7 @@ _UNKNOWN_SCHEMA = "1049"
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class Edge:
+class LoginEdge:
     """One login attempt: whether ``user`` may log in to ``server`` with ``database`` selected (empty: none)."""
 
     user: str
@@ -39,35 +39,35 @@ class Edge:
         return f"{self.user} on {self.server}" + (f" naming {self.database}" if self.database else "")
 
 
-def expected_access(topology: Topology) -> Mapping[Edge, Access]:
+def expected_access(topology: Topology) -> Mapping[LoginEdge, Access]:
     """Every login attempt with the result that the document requires.
 
     On a foreign server a user tries two schemas: its own, which would exist there if the set-up had been shared by
     mistake, and the server's own schema, which holds the data to protect.
     """
-    table: dict[Edge, Access] = {}
+    table: dict[LoginEdge, Access] = {}
     databases = tuple(topology.databases.values())
     for place, own in enumerate(databases):
-        table[Edge(own.user, own.deployment, own.schema_name)] = Access.LET_IN
+        table[LoginEdge(own.user, own.deployment, own.schema_name)] = Access.LET_IN
         another = databases[(place + 1) % len(databases)].schema_name
         for schema in {SYSTEM_SCHEMA, another} - {own.schema_name}:
-            table[Edge(own.user, own.deployment, schema)] = Access.REFUSED
+            table[LoginEdge(own.user, own.deployment, schema)] = Access.REFUSED
         for foreign in databases:
             if foreign is not own:
-                table[Edge(own.user, foreign.deployment, own.schema_name)] = Access.REFUSED
-                table[Edge(own.user, foreign.deployment, foreign.schema_name)] = Access.REFUSED
+                table[LoginEdge(own.user, foreign.deployment, own.schema_name)] = Access.REFUSED
+                table[LoginEdge(own.user, foreign.deployment, foreign.schema_name)] = Access.REFUSED
     for database in databases:
         for user in (ROOT, ANONYMOUS):
-            table[Edge(user, database.deployment, "")] = Access.REFUSED
+            table[LoginEdge(user, database.deployment, "")] = Access.REFUSED
     return table
 
 
-def observed_access(observations: Iterable[Observation]) -> Mapping[Edge, Access]:
+def observed_access(observations: Iterable[Observation]) -> Mapping[LoginEdge, Access]:
     """The observed result of each login attempt."""
-    table: dict[Edge, Access] = {}
+    table: dict[LoginEdge, Access] = {}
     for observation in only(observations, ops.LOGIN):
         detail = observation.detail
-        edge = Edge(str(detail.get("user", "")), observation.target, str(detail.get("database") or ""))
+        edge = LoginEdge(str(detail.get("user", "")), observation.target, str(detail.get("database") or ""))
         worse(table, edge, SQL.access(str(detail.get("code", ""))))
     return table
 
@@ -86,12 +86,12 @@ def judge_access(evidence: Evidence) -> Verdict:
     )
 
 
-def _without_own_schema(observations: Iterable[Observation], expected: Mapping[Edge, Access]) -> list[str]:
+def _without_own_schema(observations: Iterable[Observation], expected: Mapping[LoginEdge, Access]) -> list[str]:
     """Logins that succeeded although the schema that should exist does not."""
     return [
         f"{edge}: documented let in, but the server has no such schema ({_UNKNOWN_SCHEMA})"
         for edge in dict.fromkeys(
-            Edge(str(o.detail.get("user", "")), o.target, str(o.detail.get("database") or ""))
+            LoginEdge(str(o.detail.get("user", "")), o.target, str(o.detail.get("database") or ""))
             for o in observations
             if o.op == ops.LOGIN and o.detail.get("code") == _UNKNOWN_SCHEMA
         )

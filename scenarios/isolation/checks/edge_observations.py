@@ -7,9 +7,9 @@ from typing import Any
 
 from sim.checks import operations as ops
 from sim.history import Observation, only
-from sim.policies.objects import Cluster, Namespace, Pod, PodPort, Protocol
+from sim.policies.objects import Namespace, Pod, PodPort, PolicyCluster, Protocol
 from sim.policies.verdict import ConnectionResult
-from sim.stacks.probing.model import NO_GREETING, NO_REPLY, Answer, Edge, Reach
+from sim.stacks.probing.model import NO_GREETING, NO_REPLY, Edge, ProbeAnswer, Reach
 
 OPEN, CLOSED = "open", "closed"
 SILENT = "silent"
@@ -19,7 +19,7 @@ Found = Mapping[Edge, str]
 """Edge → outcome: the value of a Reach, or ``silent``."""
 
 
-def pods_detail(cluster: Cluster, policed: Iterable[str], *, enforced: bool | None = None) -> dict[str, Any]:
+def pods_detail(cluster: PolicyCluster, policed: Iterable[str], *, enforced: bool | None = None) -> dict[str, Any]:
     return {
         **({} if enforced is None else {"enforced": enforced}),
         "pods": [
@@ -38,7 +38,7 @@ def pods_detail(cluster: Cluster, policed: Iterable[str], *, enforced: bool | No
     }
 
 
-def pods_seen(observations: Iterable[Observation]) -> tuple[Cluster, frozenset[str]] | None:
+def pods_seen(observations: Iterable[Observation]) -> tuple[PolicyCluster, frozenset[str]] | None:
     """Pods (without policies) and the names of those with policies in force, as last recorded; None if never."""
     seen = only(observations, ops.PODS)
     if not seen:
@@ -55,7 +55,7 @@ def pods_seen(observations: Iterable[Observation]) -> tuple[Cluster, frozenset[s
         for p in detail["pods"]
     )
     namespaces = tuple(Namespace(name, labels) for name, labels in detail["namespaces"].items())
-    return Cluster(namespaces, pods, (), tuple(detail["nodes"])), frozenset(detail["policed"])
+    return PolicyCluster(namespaces, pods, (), tuple(detail["nodes"])), frozenset(detail["policed"])
 
 
 def should_be_enforced(observations: Iterable[Observation]) -> bool | None:
@@ -65,11 +65,11 @@ def should_be_enforced(observations: Iterable[Observation]) -> bool | None:
     return None if found is None else bool(found)
 
 
-def outcome_of(answer: Answer) -> str:
+def outcome_of(answer: ProbeAnswer) -> str:
     return SILENT if answer.evidence in {NO_GREETING, NO_REPLY} else answer.reach.value
 
 
-def found_detail(answers: Mapping[Edge, Answer]) -> dict[str, Any]:
+def found_detail(answers: Mapping[Edge, ProbeAnswer]) -> dict[str, Any]:
     """The results for the edges of one pair of pods."""
     found: dict[str, list[str]] = {}
     for edge, answer in answers.items():

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from sim.policies.objects import Cluster, Pod, Protocol
+from sim.policies.objects import Pod, PolicyCluster, Protocol
 from sim.stacks.probing.model import NODE, Edge
 from sim.topology.model import Topology
 from sim.topology.names import cache_of
@@ -18,45 +18,45 @@ UNDOCUMENTED_PORT = 7777
 """No server listens here by TCP. By UDP the rig listens, so that it can detect a datagram's arrival."""
 
 
-def every_edge(cluster: Cluster, topology: Topology) -> Sequence[Edge]:
+def every_edge(cluster: PolicyCluster, topology: Topology) -> Sequence[Edge]:
     """Each pod to each other pod, on every documented port and one undocumented port, by TCP and UDP."""
     del topology
     return _edges(places(cluster), places(cluster), documented_ports(cluster))
 
 
-def gateway_and_services(cluster: Cluster, topology: Topology) -> Sequence[Edge]:
+def gateway_and_services(cluster: PolicyCluster, topology: Topology) -> Sequence[Edge]:
     """Among the gateway and the services: their own ports and one undocumented port."""
     del topology
     pods = [pod for pod in places(cluster) if pod.labels.get(COMPONENT) in {GATEWAY, MICROSERVICE}]
     return _edges(pods, pods, sorted({port.port for pod in pods for port in pod.ports}))
 
 
-def databases(cluster: Cluster, topology: Topology) -> Sequence[Edge]:
+def databases(cluster: PolicyCluster, topology: Topology) -> Sequence[Edge]:
     """Every pod to each database."""
     targets = [pod for pod in places(cluster) if pod.labels.get(COMPONENT) == DATABASE]
     return _edges(places(cluster), targets, [topology.database_server.port])
 
 
-def broker(cluster: Cluster, topology: Topology) -> Sequence[Edge]:
+def broker(cluster: PolicyCluster, topology: Topology) -> Sequence[Edge]:
     """Every pod to each RabbitMQ node, on its five ports."""
     own = topology.broker
     ports = [own.amqp_port, own.management_port, own.metrics_port, own.distribution_port, own.epmd_port]
     return _edges(places(cluster), [pod for pod in places(cluster) if pod.labels.get(PART) == BROKER], ports)
 
 
-def cache(cluster: Cluster, topology: Topology) -> Sequence[Edge]:
+def cache(cluster: PolicyCluster, topology: Topology) -> Sequence[Edge]:
     """Every pod to Redis."""
     own = cache_of(topology)
     return _edges(places(cluster), _app(cluster, own.name), [own.port])
 
 
-def object_store(cluster: Cluster, topology: Topology) -> Sequence[Edge]:
+def object_store(cluster: PolicyCluster, topology: Topology) -> Sequence[Edge]:
     """Every pod to the object store, on each of its ports."""
     targets = _app(cluster, topology.object_store.name)
     return _edges(places(cluster), targets, sorted({port.port for pod in targets for port in pod.ports}))
 
 
-def into_the_gateway(cluster: Cluster, topology: Topology) -> Sequence[Edge]:
+def into_the_gateway(cluster: PolicyCluster, topology: Topology) -> Sequence[Edge]:
     """Every pod to the gateway, and the ingress controller's namespace to every pod in the gateway's namespace."""
     gateway = [pod for pod in places(cluster) if pod.labels.get(COMPONENT) == GATEWAY]
     controller = topology.ingress.namespace if topology.ingress else None
@@ -66,20 +66,20 @@ def into_the_gateway(cluster: Cluster, topology: Topology) -> Sequence[Edge]:
     return tuple(dict.fromkeys((*_edges(places(cluster), gateway, ports), *_edges(ingress, beside, ports))))
 
 
-def scraping(cluster: Cluster, topology: Topology) -> Sequence[Edge]:
+def scraping(cluster: PolicyCluster, topology: Topology) -> Sequence[Edge]:
     """Prometheus to every pod, on every port."""
     sources = [pod for pod in places(cluster) if pod.labels.get(NAME) == topology.monitoring.prometheus.name]
     return _edges(sources, places(cluster), documented_ports(cluster))
 
 
-def service_edges(cluster: Cluster, server: str) -> Sequence[Edge]:
+def service_edges(cluster: PolicyCluster, server: str) -> Sequence[Edge]:
     """One server's pod to every other pod, on every documented port and one undocumented port, by TCP."""
     own = [pod for pod in places(cluster) if pod.name == server]
     edges = _edges(own, places(cluster), documented_ports(cluster))
     return tuple(edge for edge in edges if edge.protocol is Protocol.TCP)
 
 
-def documented_ports(cluster: Cluster) -> list[int]:
+def documented_ports(cluster: PolicyCluster) -> list[int]:
     return sorted({port.port for pod in places(cluster) for port in pod.ports})
 
 
@@ -91,12 +91,12 @@ def node_edges(edges: Iterable[Edge]) -> list[Edge]:
     return list(dict.fromkeys(Edge(NODE, edge.target, edge.protocol, edge.port) for edge in edges))
 
 
-def places(cluster: Cluster) -> list[Pod]:
+def places(cluster: PolicyCluster) -> list[Pod]:
     """Pods with their own network address. The DNS server, which runs inside every pod, has none."""
     return [pod for pod in cluster.pods if not all(address.startswith("127.") for address in pod.addresses)]
 
 
-def _app(cluster: Cluster, name: str) -> list[Pod]:
+def _app(cluster: PolicyCluster, name: str) -> list[Pod]:
     return [pod for pod in places(cluster) if pod.labels.get(APP) == name]
 
 

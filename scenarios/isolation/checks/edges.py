@@ -15,7 +15,7 @@ from sim.documented.servers.kinds import added_policies
 from sim.documented.servers.object_store.plan import metrics_endpoint
 from sim.documented.topology.plan.policies import documented_policies
 from sim.history import Observation, only
-from sim.policies.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol, one_way
+from sim.policies.objects import Direction, NetworkPolicy, Pod, PolicyCluster, Protocol, one_way
 from sim.policies.verdict import ConnectionResult, oracle_of
 from sim.scenario import Evidence
 from sim.stacks.probing.model import NODE, Edge, Reach
@@ -35,7 +35,7 @@ from .edge_observations import (
 )
 from .edge_selections import places
 
-Selection = Callable[[Cluster, Topology], Sequence[Edge]]
+Selection = Callable[[PolicyCluster, Topology], Sequence[Edge]]
 """Selects the edges of one claim from those of all pods."""
 
 _ANSWERED = frozenset({Reach.CONNECTED.value, Reach.REFUSED.value, SILENT})
@@ -55,7 +55,7 @@ class Claim:
 
 
 @dataclass(slots=True)
-class Findings:
+class EdgeFindings:
     """``allowed`` and ``denied`` count edges by their expected result."""
 
     breaches: list[str] = field(default_factory=list)
@@ -99,7 +99,7 @@ def policies_of(
     return policies if only_direction is None else one_way(policies, only_direction)
 
 
-def expected_edges(cluster: Cluster, edges: Iterable[Edge]) -> Mapping[Edge, ConnectionResult]:
+def expected_edges(cluster: PolicyCluster, edges: Iterable[Edge]) -> Mapping[Edge, ConnectionResult]:
     oracle = oracle_of(cluster)
     node = cluster.node_addresses[0]
     return {
@@ -150,9 +150,9 @@ def judge_asked(only_direction: Direction, evidence: Evidence) -> Verdict:
 
 def compare(
     expected: Mapping[Edge, ConnectionResult], observed: Found, declared: frozenset[tuple[str, Protocol, int]]
-) -> Findings:
+) -> EdgeFindings:
     """Breaches are results that certainly contradict the policies; doubts are inconclusive results."""
-    findings = Findings()
+    findings = EdgeFindings()
     for edge, decision in expected.items():
         findings.allowed += decision.allowed
         findings.denied += not decision.allowed
@@ -169,7 +169,7 @@ def compare(
 
 
 def _expect_open(
-    findings: Findings, edge: Edge, reach: str, observed: Found, declared: frozenset[tuple[str, Protocol, int]]
+    findings: EdgeFindings, edge: Edge, reach: str, observed: Found, declared: frozenset[tuple[str, Protocol, int]]
 ) -> None:
     node = observed.get(Edge(NODE, edge.target, edge.protocol, edge.port))
     if reach == Reach.DROPPED.value:
@@ -185,7 +185,7 @@ def _expect_open(
         findings.doubts.append(f"{edge}: reached, but the server is down ({reach})")
 
 
-def _expect_closed(findings: Findings, edge: Edge, reach: str, observed: Found, decision: ConnectionResult) -> None:
+def _expect_closed(findings: EdgeFindings, edge: Edge, reach: str, observed: Found, decision: ConnectionResult) -> None:
     if reach in _ANSWERED:
         sides = " and ".join(direction.value for direction in decision.denied)
         findings.breaches.append(f"{edge}: denied by the policies ({sides}), but {reach}")
@@ -195,11 +195,11 @@ def _expect_closed(findings: Findings, edge: Edge, reach: str, observed: Found, 
         findings.doubts.append(f"{edge}: {reach}, but the node had no answer either ({node or 'not probed'})")
 
 
-def declared_ports(cluster: Cluster) -> frozenset[tuple[str, Protocol, int]]:
+def declared_ports(cluster: PolicyCluster) -> frozenset[tuple[str, Protocol, int]]:
     return frozenset((pod.full_name, port.protocol, port.port) for pod in cluster.pods for port in pod.ports)
 
 
-def _absent(cluster: Cluster, topology: Topology, environment: str) -> list[str]:
+def _absent(cluster: PolicyCluster, topology: Topology, environment: str) -> list[str]:
     name = next(known for known in topology.environments if known == environment)
     present = {pod.name for pod in cluster.pods}
     present |= {server.name for server in topology.servers.values() if not server.port}  # sidecars: no pod of their own
@@ -210,7 +210,7 @@ def _absent(cluster: Cluster, topology: Topology, environment: str) -> list[str]
     ]
 
 
-def lost_policies(policed: frozenset[str], cluster: Cluster, among: Collection[str]) -> list[str]:
+def lost_policies(policed: frozenset[str], cluster: PolicyCluster, among: Collection[str]) -> list[str]:
     """Pods that the policies select but where none was in force."""
     oracle = oracle_of(cluster)
     return [
@@ -221,7 +221,7 @@ def lost_policies(policed: frozenset[str], cluster: Cluster, among: Collection[s
     ]
 
 
-def why_not_enforced(policed: frozenset[str], cluster: Cluster, *, enforced: bool | None) -> list[str]:
+def why_not_enforced(policed: frozenset[str], cluster: PolicyCluster, *, enforced: bool | None) -> list[str]:
     """Why this stack cannot show anything about policies; empty when they should be in force.
 
     ``enforced`` None: an older history, where the rig had applied the policies itself, so that a pod without any is the

@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from sim.checks import operations as ops
-from sim.documented.checks.intents import is_owed
+from sim.documented.checks.intents import is_required
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.verdict import Status, Verdict, failed, passed, unknown
@@ -66,7 +66,7 @@ class Mutations:
         """Why the run without a mutant cannot serve as a control."""
         lines = []
         for check, judge in self.checks.items():
-            if check not in seen and not is_owed(check, self.added, evidence.observations):
+            if check not in seen and not is_required(check, self.added, evidence.observations):
                 continue
             verdict = judge(replace(evidence, observations=tuple(seen.get(check, ()))))
             if verdict.status is not Status.PASS:

@@ -12,7 +12,7 @@ from sim.scenario import Evidence
 from sim.servers.mysql.permission_probes import ALL, PERMISSION_PROBES, Grant
 from sim.topology.model import Database
 
-from .access import Access, Question
+from .access import Access, AccessQuestion
 
 SEE, LOG_IN = "see", "log in"
 ANOTHERS, ANY_OTHER = "another's schema", "any other schema"
@@ -35,30 +35,30 @@ def documented_grants(database: Database) -> Mapping[str, tuple[Grant, ...]]:
     }
 
 
-def expected_statements(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_statements(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     return {
-        Question(user, operation.name, "", name): _access_for(operation.allowed_by(grants, database.schema_name))
+        AccessQuestion(user, operation.name, "", name): _access_for(operation.allowed_by(grants, database.schema_name))
         for name, database in tables.databases(evidence).items()
         for user, grants in documented_grants(database).items()
         for operation in PERMISSION_PROBES
     }
 
 
-def expected_views(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_views(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     """Which schemas ``information_schema`` may show to each account."""
-    table: dict[Question, Access] = {}
+    table: dict[AccessQuestion, Access] = {}
     for name, database in tables.databases(evidence).items():
-        table[Question(database.user, SEE, database.schema_name, name)] = Access.LET_IN
-        table[Question(EXPORTER_USER, SEE, database.schema_name, name)] = Access.REFUSED
+        table[AccessQuestion(database.user, SEE, database.schema_name, name)] = Access.LET_IN
+        table[AccessQuestion(EXPORTER_USER, SEE, database.schema_name, name)] = Access.REFUSED
         for user in (database.user, EXPORTER_USER):
             for schema in (*SYSTEM_SCHEMAS, ANOTHERS, ANY_OTHER):
-                table[Question(user, SEE, schema, name)] = Access.REFUSED
+                table[AccessQuestion(user, SEE, schema, name)] = Access.REFUSED
     return table
 
 
-def expected_root(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_root(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     return {
-        Question(ROOT, f"{LOG_IN} with {password}", schema, name): Access.REFUSED
+        AccessQuestion(ROOT, f"{LOG_IN} with {password}", schema, name): Access.REFUSED
         for name in tables.databases(evidence)
         for password in ROOT_PASSWORDS
         for schema in ("", "mysql")

@@ -19,7 +19,7 @@ from sim.servers.object_store.permission_probes import (
 from sim.servers.object_store.policies import allowances, public_read
 from sim.topology.model import Bucket, Topology
 
-from .access import Access, Question
+from .access import Access, AccessQuestion
 
 NOBODY = "nobody"
 READ_URL, WRITE_URL = "read by URL", "write by URL"
@@ -38,11 +38,11 @@ ALTERED = (
 """How a pre-signed URL is altered; for the last one, a key signs for a bucket on which it has no rights."""
 
 
-def expected_anonymous(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_anonymous(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     """Anonymous clients may read an object of a public bucket by its name, and nothing else."""
     store = evidence.topology.object_store
     return {
-        Question(NOBODY, operation.name, bucket.name, store.name): (
+        AccessQuestion(NOBODY, operation.name, bucket.name, store.name): (
             Access.LET_IN if operation is READ and bucket.policy == "public-read" else Access.REFUSED
         )
         for bucket in store.buckets
@@ -58,21 +58,21 @@ def operations_on(bucket: Bucket, own: str) -> tuple[StoreAttempt, ...]:
     return PERMISSION_PROBES if bucket.name != own else (*OBJECTS, WRITE_POLICY, WRITE_ACL)
 
 
-def expected_keys(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_keys(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     store = evidence.topology.object_store
     return {
-        Question(user.name, operation.name, bucket.name, store.name): _with_key(bucket, user.bucket, operation)
+        AccessQuestion(user.name, operation.name, bucket.name, store.name): _with_key(bucket, user.bucket, operation)
         for user in bucket_users(evidence.topology)
         for bucket in store.buckets
         for operation in operations_on(bucket, user.bucket)
     }
 
 
-def foreign_public_reads(evidence: Evidence) -> list[Question]:
+def foreign_public_reads(evidence: Evidence) -> list[AccessQuestion]:
     """MinIO applies a bucket's public policy to anonymous clients alone, and refuses a key that has no such right."""
     store = evidence.topology.object_store
     return [
-        Question(user.name, READ.name, bucket.name, store.name)
+        AccessQuestion(user.name, READ.name, bucket.name, store.name)
         for user in bucket_users(evidence.topology)
         for bucket in store.buckets
         if bucket.name != user.bucket and bucket.policy == "public-read"
@@ -90,10 +90,10 @@ def readable_by_url_alone(topology: Topology, bucket: str) -> bool:
     return next(b for b in topology.object_store.buckets if b.name == bucket).policy == "private"
 
 
-def expected_urls(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_urls(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     topology = evidence.topology
     return {
-        Question(user.name, f"{action} {how}", user.bucket, topology.object_store.name): (
+        AccessQuestion(user.name, f"{action} {how}", user.bucket, topology.object_store.name): (
             Access.LET_IN if how == AS_SIGNED else Access.REFUSED
         )
         for user in bucket_users(topology)

@@ -15,7 +15,17 @@ from typing import Literal
 
 from sim.manifests.read.policies import load_manifests
 from sim.policies.nftables import Established
-from sim.policies.objects import Cluster, IPBlock, Namespace, NetworkPolicy, Peer, Pod, PodPort, Protocol, Rule
+from sim.policies.objects import (
+    IPBlock,
+    Namespace,
+    NetworkPolicy,
+    Peer,
+    Pod,
+    PodPort,
+    PolicyCluster,
+    PolicyRule,
+    Protocol,
+)
 from sim.stacks.probing.model import Edge, Listener
 
 Extra = Literal["first packets", "flow", "loopback", "names"]
@@ -43,7 +53,7 @@ LOOPBACK = "127.0.0.1"
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class PolicyStep:
     """The policies in force, and some edges written by hand, such as ``y/b x/a TCP 80``.
 
     ``manifests`` None: no policies. The labels are added to the pods' and namespaces' own.
@@ -64,7 +74,7 @@ class Case:
     TCP ports to probe, without a listener. ``note`` tells the reader what was not tested.
     """
 
-    steps: tuple[Step, ...]
+    steps: tuple[PolicyStep, ...]
     extras: frozenset[Extra] = frozenset()
     established: Established = Established.SURVIVES
     more_ports: tuple[int, ...] = ()
@@ -72,7 +82,7 @@ class Case:
     note: str = ""
 
 
-def step_cluster(base: Cluster, step: Step) -> Cluster:
+def step_cluster(base: PolicyCluster, step: PolicyStep) -> PolicyCluster:
     """The running pods, with their addresses, plus the step's labels and policies."""
     known = {pod.full_name: pod for pod in TEST_PODS}
     pods = tuple(_labelled(pod, known, step) for pod in base.pods)
@@ -80,16 +90,16 @@ def step_cluster(base: Cluster, step: Step) -> Cluster:
         Namespace.named(each.name, {"ns": each.name, **step.namespace_labels.get(each.name, {})})
         for each in base.namespaces
     )
-    return Cluster(namespaces, pods, _policies(base, step), base.node_addresses)
+    return PolicyCluster(namespaces, pods, _policies(base, step), base.node_addresses)
 
 
-def _labelled(pod: Pod, known: Mapping[str, Pod], step: Step) -> Pod:
+def _labelled(pod: Pod, known: Mapping[str, Pod], step: PolicyStep) -> Pod:
     if pod.full_name not in known:
         return pod
     return replace(pod, labels={**known[pod.full_name].labels, **step.pod_labels.get(pod.full_name, {})})
 
 
-def _policies(base: Cluster, step: Step) -> tuple[NetworkPolicy, ...]:
+def _policies(base: PolicyCluster, step: PolicyStep) -> tuple[NetworkPolicy, ...]:
     if step.manifests is None:
         return ()
     network = ipaddress.IPv4Network(f"{base.node_addresses[0]}/24", strict=False)
@@ -106,7 +116,7 @@ def _moved(policy: NetworkPolicy, network: ipaddress.IPv4Network) -> NetworkPoli
     return replace(policy, ingress=_moved_rules(policy.ingress, network), egress=_moved_rules(policy.egress, network))
 
 
-def _moved_rules(rules: Iterable[Rule], network: ipaddress.IPv4Network) -> tuple[Rule, ...]:
+def _moved_rules(rules: Iterable[PolicyRule], network: ipaddress.IPv4Network) -> tuple[PolicyRule, ...]:
     return tuple(replace(rule, peers=tuple(_moved_peer(peer, network) for peer in rule.peers)) for rule in rules)
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from sim.checks import operations as ops
 from sim.history import Observation, only
 from sim.policies.nftables import Established
-from sim.policies.objects import Cluster, Protocol
+from sim.policies.objects import PolicyCluster, Protocol
 from sim.policies.verdict import ConnectionResult, oracle_of
 from sim.scenario import Evidence
 from sim.stacks.probing.model import NODE, Edge, Reach
@@ -17,7 +17,7 @@ from sim.verdict import Verdict, unknown
 from .edge_observations import Found, edges_seen, pods_seen
 from .edge_selections import node_edges
 from .edges import (
-    Findings,
+    EdgeFindings,
     compare,
     control_lines,
     declared_ports,
@@ -45,7 +45,7 @@ def judge_policy_test(case: Case, evidence: Evidence) -> Verdict:
     if seen is None:
         return unknown("no test pods were recorded, so nothing was probed")
     base, _ = seen
-    findings = Findings()
+    findings = EdgeFindings()
     between_pods = case_edges(case)
     asked = [*node_edges(between_pods), *between_pods]
     for number, step in enumerate(case.steps):
@@ -79,11 +79,11 @@ def _contradictions(
 
 
 def _judge_step(
-    findings: Findings,
+    findings: EdgeFindings,
     case: Case,
     number: int,
     *,
-    cluster: Cluster,
+    cluster: PolicyCluster,
     expected: Mapping[Edge, ConnectionResult],
     observations: tuple[Observation, ...],
 ) -> None:
@@ -136,7 +136,7 @@ def _node_lost(expected: Mapping[Edge, ConnectionResult], observed: Found, earli
 
 
 def _judge_first(
-    findings: Findings, step: str, expected: Mapping[Edge, ConnectionResult], own: tuple[Observation, ...]
+    findings: EdgeFindings, step: str, expected: Mapping[Edge, ConnectionResult], own: tuple[Observation, ...]
 ) -> None:
     """Checks the first connections of a container, both at its start and at its restart."""
     for attempt in (1, 2):
@@ -155,7 +155,11 @@ def _judge_first(
 
 
 def _judge_flow(
-    findings: Findings, step: str, established: Established, decision: ConnectionResult, own: tuple[Observation, ...]
+    findings: EdgeFindings,
+    step: str,
+    established: Established,
+    decision: ConnectionResult,
+    own: tuple[Observation, ...],
 ) -> None:
     asked = only(own, ops.FLOW)
     if not asked:
@@ -173,7 +177,7 @@ def _judge_flow(
             findings.doubts.append(f"{step}{FLOW}, established earlier: {reach}")
 
 
-def _judge_loopback(findings: Findings, step: str, cluster: Cluster, own: tuple[Observation, ...]) -> None:
+def _judge_loopback(findings: EdgeFindings, step: str, cluster: PolicyCluster, own: tuple[Observation, ...]) -> None:
     """Checks each pod's loopback. Its own address is only noted: network plugins differ there."""
     seen = {o.actor: o for o in only(own, ops.ITSELF)}
     for pod in cluster.pods:
@@ -192,7 +196,7 @@ def _judge_loopback(findings: Findings, step: str, cluster: Cluster, own: tuple[
         )
 
 
-def _judge_names(findings: Findings, step: str, cluster: Cluster, own: tuple[Observation, ...]) -> None:
+def _judge_names(findings: EdgeFindings, step: str, cluster: PolicyCluster, own: tuple[Observation, ...]) -> None:
     oracle = oracle_of(cluster)
     seen = {(o.actor, str(o.detail["protocol"])): str(o.detail["reach"]) for o in only(own, ops.NAME)}
     for pod in (FIRST, FLOW.source):
@@ -208,7 +212,7 @@ def _judge_names(findings: Findings, step: str, cluster: Cluster, own: tuple[Obs
                 findings.doubts.append(words)
 
 
-def _judge_refused(findings: Findings, case: Case, observations: tuple[Observation, ...]) -> None:
+def _judge_refused(findings: EdgeFindings, case: Case, observations: tuple[Observation, ...]) -> None:
     if case.refused is None:
         return
     path, named = case.refused

@@ -11,7 +11,7 @@ from sim.services.contract.route import INTERNAL, PUBLIC, SIGNED_IN, Route
 from sim.services.gateway.published import own_routes
 from sim.topology.model import Topology
 
-from .access import Access, Question, ResponseCodes
+from .access import Access, AccessQuestion, ResponseCodes
 
 NOBODY = "nobody"
 FORGERIES = ("forged", "promoted", "unsigned", "expired", "elsewhere", "imposter")
@@ -66,21 +66,21 @@ def internal(topology: Topology) -> tuple[Route, ...]:
     return tuple(route for route in routes(topology) if route.access == INTERNAL)
 
 
-def _question(who: str, route: Route, evidence: Evidence) -> Question:
-    return Question(who, route.method, path(route), evidence.topology.gateway.name)
+def _question(who: str, route: Route, evidence: Evidence) -> AccessQuestion:
+    return AccessQuestion(who, route.method, path(route), evidence.topology.gateway.name)
 
 
-def expected_strangers(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_strangers(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     return {_question(NOBODY, route, evidence): Access.REFUSED for route in closed(evidence.topology)}
 
 
-def expected_forged(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_forged(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     return {
         _question(how, route, evidence): Access.REFUSED for how in FORGERIES for route in guarded(evidence.topology)
     }
 
 
-def expected_roles(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_roles(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     return {
         _question(role, route, evidence): Access.LET_IN if route.access in permissions else Access.REFUSED
         for role, permissions in ROLES.items()
@@ -88,7 +88,7 @@ def expected_roles(evidence: Evidence) -> Mapping[Question, Access]:
     }
 
 
-def expected_internal(evidence: Evidence) -> Mapping[Question, Access]:
+def expected_internal(evidence: Evidence) -> Mapping[AccessQuestion, Access]:
     return {
         _question(who, route, evidence): Access.REFUSED
         for who in (NOBODY, *ROLES)

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 
 from sim.checks import operations as ops
 from sim.history import Observation, only
-from sim.policies.objects import Cluster, NetworkPolicy, Protocol
+from sim.policies.objects import NetworkPolicy, PolicyCluster, Protocol
 from sim.policies.verdict import oracle_of
 from sim.scenario import Evidence
 from sim.stacks.probing.model import NODE, Edge, Reach
@@ -16,7 +16,7 @@ from sim.verdict import Verdict, unknown
 from .edge_observations import edges_seen, pods_seen, should_be_enforced
 from .edge_selections import places, service_edges
 from .edges import (
-    Findings,
+    EdgeFindings,
     compare,
     control_lines,
     declared_ports,
@@ -51,7 +51,7 @@ def judge_names(evidence: Evidence) -> Verdict:
         return unknown("no pods were recorded, so no DNS query was sent")
     pods, policed = seen
     documented = policies_of(evidence.topology, evidence.environment, evidence.images, pods=pods.pods)
-    findings = Findings()
+    findings = EdgeFindings()
     for phase, policies in ((DOCUMENTED, documented), (WITHOUT_DNS, without_dns(documented))):
         _judge_phase_of_names(findings, pods.with_policies(policies), phase, _answers(evidence.observations, phase))
     enforced = should_be_enforced(evidence.observations)
@@ -65,7 +65,7 @@ def judge_names(evidence: Evidence) -> Verdict:
 
 
 def _judge_phase_of_names(
-    findings: Findings, cluster: Cluster, phase: str, answers: Mapping[tuple[str, str], str]
+    findings: EdgeFindings, cluster: PolicyCluster, phase: str, answers: Mapping[tuple[str, str], str]
 ) -> None:
     oracle = oracle_of(cluster)
     for pod in places(cluster):
@@ -103,7 +103,7 @@ def judge_restart(evidence: Evidence) -> Verdict:
     pods, policed = seen
     (victim,) = victims
     cluster = pods.with_policies(policies_of(evidence.topology, evidence.environment, evidence.images, pods=pods.pods))
-    findings = Findings()
+    findings = EdgeFindings()
     for phase in (BEFORE, DOWN, AFTER):
         _judge_phase(findings, cluster, victim, phase, observations)
     enforced = should_be_enforced(observations)
@@ -120,7 +120,7 @@ def judge_restart(evidence: Evidence) -> Verdict:
 
 
 def _judge_phase(
-    findings: Findings, cluster: Cluster, victim: str, phase: str, observations: tuple[Observation, ...]
+    findings: EdgeFindings, cluster: PolicyCluster, victim: str, phase: str, observations: tuple[Observation, ...]
 ) -> None:
     own = tuple(o for o in observations if o.detail.get("phase") == phase)
     expected = expected_edges(cluster, service_edges(cluster, victim))
@@ -131,7 +131,7 @@ def _judge_phase(
     findings.doubts += [f"{phase}: {doubt}" for doubt in table.doubts]
 
 
-def _judge_starts(findings: Findings, victim: str, observations: tuple[Observation, ...]) -> None:
+def _judge_starts(findings: EdgeFindings, victim: str, observations: tuple[Observation, ...]) -> None:
     """Checks that the killed server was restarted and that no other was."""
     times: dict[str, dict[str, str]] = {}
     for observation in only(observations, ops.STARTED):
@@ -145,7 +145,7 @@ def _judge_starts(findings: Findings, victim: str, observations: tuple[Observati
             findings.breaches.append(f"{server} restarted meanwhile, though it was not killed")
 
 
-def _judge_node(findings: Findings, pods: Cluster, observations: tuple[Observation, ...]) -> None:
+def _judge_node(findings: EdgeFindings, pods: PolicyCluster, observations: tuple[Observation, ...]) -> None:
     """Checks that the node reaches every declared port of every server, as a kubelet's probes must."""
     observed = edges_seen(tuple(o for o in observations if o.detail.get("phase") == AFTER))
     for pod in places(pods):

@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.documented.autoscaling.controller import Controller, Decision
-from sim.documented.autoscaling.model import CPU, Pod, Spec, Target, Timing, Usage
+from sim.documented.autoscaling.model import CPU, ScaledPod, Spec, Timing, Usage, UtilizationTarget
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 
@@ -26,9 +26,9 @@ _LONG_AFTER_THE_START_S = 3600.0
 
 def _model(seen: Observation, requests_milli: Mapping[str, int], usage_milli: Mapping[str, Sequence[int]]) -> Decision:
     """What the model wants for these ready pods, without regard to its earlier recommendations."""
-    targets = tuple(Target(resource, percent) for resource, percent in seen.detail["targets"].items())
+    targets = tuple(UtilizationTarget(resource, percent) for resource, percent in seen.detail["targets"].items())
     spec, now_s = Spec(seen.detail["min_replicas"], seen.detail["max_replicas"], targets), _LONG_AFTER_THE_START_S
-    pods = [Pod(str(number), requests_milli) for number in range(len(usage_milli[CPU]))]
+    pods = [ScaledPod(str(number), requests_milli) for number in range(len(usage_milli[CPU]))]
     usage = {
         resource: {pod.name: Usage(milli, now_s) for pod, milli in zip(pods, used, strict=True)}
         for resource, used in usage_milli.items()

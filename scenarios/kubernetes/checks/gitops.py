@@ -111,8 +111,8 @@ def _check(
             if detail is None:
                 findings.inconclusive.append(f"{where}: not observed")
             elif wrong := [key for key, value in wanted.items() if not _is(detail[key], value)]:
-                told = ", ".join(f"{key} is {detail[key]!r}, not {wanted[key]!r}" for key in wrong)
-                findings.failures.append(f"{where}: {told}")
+                differences_text = ", ".join(f"{key} is {detail[key]!r}, not {wanted[key]!r}" for key in wrong)
+                findings.failures.append(f"{where}: {differences_text}")
 
 
 def _is(seen: object, wanted: object) -> bool:

@@ -142,9 +142,9 @@ def _check_survivors(promise: ClusterPromise, seen: Sequence[Observation], fault
         numbers["rto_write_ms"], numbers["rto_read_ms"] = numbers.get("rto_ms", 0.0), to_ms(stalled[-1].t_s - fault_s)
         numbers["rto_ms"] = max(numbers["rto_write_ms"], numbers["rto_read_ms"])
     began_s, whole = listed.t_s - float(listed.detail["took_s"]), set(listed.detail["whole"])
-    owed = [str(o.detail["id"]) for o in only(seen, ops.WRITE) if o.outcome is Outcome.OK and o.t_s < began_s]
+    acknowledged = [str(o.detail["id"]) for o in only(seen, ops.WRITE) if o.outcome is Outcome.OK and o.t_s < began_s]
     findings.numbers["read_in_fault"] = float(len(whole))
-    if missing := tuple(entry for entry in owed if entry not in whole):
+    if missing := tuple(entry for entry in acknowledged if entry not in whole):
         findings.data_fault(
             f"{len(missing)} acknowledged {promise.what} are missing or incomplete on the remaining nodes: "
             f"{named(missing)}"

@@ -112,8 +112,8 @@ def check_replica(seen: Sequence[Observation], findings: Findings) -> None:
             f"{replica} replicates from {source.detail['source'] or 'no member'}, not from the primary {elected.target}"
         )
     # The drill waits for the commits acknowledged before it asks for the source; later ones may be under way.
-    owed = _ids([o for o in only(seen, ops.WRITE) if o.t_s <= elected.t_s], Outcome.OK)
-    if missing := tuple(sorted(set(owed) - set(inventory.detail["whole"]))):
+    acknowledged = _ids([o for o in only(seen, ops.WRITE) if o.t_s <= elected.t_s], Outcome.OK)
+    if missing := tuple(sorted(set(acknowledged) - set(inventory.detail["whole"]))):
         findings.data_fault(f"{replica} lacks {len(missing)} acknowledged commits: {named(missing)}")
     else:
         findings.numbers["replica_caught_up_ms"] = to_ms(inventory.t_s - elected.t_s)

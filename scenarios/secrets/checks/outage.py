@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.documented.checks.intents import is_owed
+from sim.documented.checks.intents import is_required
 from sim.documented.servers.vault.sync import SYNC_ERROR
 from sim.history import only
 from sim.scenario import Evidence
@@ -27,7 +27,7 @@ def judge_outage(evidence: Evidence) -> Verdict:
         elif (found := str(seen[phase].detail["code"])) != wanted:
             line = f"{phase}: a service got {found or 'its secret'}, expected {wanted or 'its secret'}"
             (findings.failures if phase == AFTER else findings.inconclusive).append(line)
-    if is_owed(ops.SECRET_CONSUMERS, (ops.SECRET_CONSUMERS,), evidence.observations):
+    if is_required(ops.SECRET_CONSUMERS, (ops.SECRET_CONSUMERS,), evidence.observations):
         _check_consumers(evidence, findings)
     check_purchases(evidence, seen, findings)
     return findings.verdict(lambda n: f"all {n['meanwhile']:.0f} orders were accepted while nobody could read a secret")

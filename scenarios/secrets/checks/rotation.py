@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
-from sim.documented.checks.intents import is_owed
+from sim.documented.checks.intents import is_required
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.servers.credentials import ACCEPTED
@@ -102,9 +102,9 @@ def _rotation(evidence: Evidence, kinds: Sequence[str], added: Sequence[str]) ->
     _check_logins(evidence, kinds, (BEFORE, BOTH, AFTER), findings)
     if not only(observations, ops.ROLLED):
         findings.inconclusive.append("no pod got the new password")
-    if is_owed(ops.POD_CREDENTIALS, added, observations):
+    if is_required(ops.POD_CREDENTIALS, added, observations):
         _check_pods(only(observations, ops.POD_CREDENTIALS), kinds, findings)
-    if is_owed(ops.PASSWORDS_LOGGED, added, observations):
+    if is_required(ops.PASSWORDS_LOGGED, added, observations):
         _check_logs(only(observations, ops.PASSWORDS_LOGGED), findings)
     check_purchases(evidence, by_phase(only(observations, ops.PASSWORDS)), findings)
     return findings

@@ -15,7 +15,7 @@ from typing import Any
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.documented.autoscaling.controller import Controller, Decision
-from sim.documented.autoscaling.model import CPU, MEMORY, Phase, Pod, Timing, Usage
+from sim.documented.autoscaling.model import CPU, MEMORY, PodPhase, ScaledPod, Timing, Usage
 from sim.documented.capacity.scaling import spec_of
 from sim.documented.capacity.stations import row_of
 from sim.history import Observation, Outcome, only
@@ -30,17 +30,19 @@ LOAD = "load"
 QUIET = "quiet"
 
 
-def seen_by(detail: Mapping[str, Any], conditions: Mapping[str, Any]) -> tuple[list[Pod], dict[str, dict[str, Usage]]]:
+def seen_by(
+    detail: Mapping[str, Any], conditions: Mapping[str, Any]
+) -> tuple[list[ScaledPod], dict[str, dict[str, Usage]]]:
     """Pods and metrics as the autoscaler received them at one sync."""
     requests = {CPU: int(conditions["request_micro"]), MEMORY: int(conditions["memory_request_bytes"])}
     pods, cpu, memory = [], {}, {}
     for pod in detail["pods"]:
         name = str(pod["name"])
         pods.append(
-            Pod(
+            ScaledPod(
                 name,
                 requests,
-                Phase(pod["phase"]),
+                PodPhase(pod["phase"]),
                 ready=bool(pod["ready"]),
                 started_s=pod["started_s"],
                 ready_changed_s=pod["ready_changed_s"],

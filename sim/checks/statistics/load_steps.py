@@ -94,11 +94,11 @@ def decided(steps: Sequence[Load], promise: Promise) -> bool | None:
 
     One successful first step is enough, and so is one that missed the objectives in most of its seconds.
     """
-    told = [(step, answer) for step in steps if (answer := carried(step, promise)) is not None]
-    answers = [answer for _, answer in told]
-    if not told:
+    decided = [(step, answer) for step in steps if (answer := carried(step, promise)) is not None]
+    answers = [answer for _, answer in decided]
+    if not decided:
         return None
-    if answers[0] or overrun(told[0][0], promise):
+    if answers[0] or overrun(decided[0][0], promise):
         return answers[0]
     if answers.count(False) > MOST_STEPS // 2 or len(answers) == MOST_STEPS:
         return answers.count(True) > answers.count(False)

@@ -27,7 +27,7 @@ from starlette.staticfiles import StaticFiles
 
 from sim.cli.dashboard.actions import ACTIONS
 from sim.cli.dashboard.commands import Commands
-from sim.cli.dashboard.parts import PARTS, View, page
+from sim.cli.dashboard.parts import PARTS, DashboardView, page
 from sim.documented.report.pages import PAGES
 from sim.errors import BadInput, SimError
 from sim.report.page import SHARED_STYLESHEET, SHARED_TEMPLATES
@@ -48,7 +48,7 @@ _REPORT_POLICY = "sandbox allow-scripts allow-popups allow-downloads; frame-ance
 class Dashboard:
     """The routes of the live page. ``path`` is the secret one below which the page lies."""
 
-    view: View
+    view: DashboardView
     commands: Commands
     path: str = field(default_factory=lambda: f"/{secrets.token_urlsafe(_TOKEN_BYTES)}")
 

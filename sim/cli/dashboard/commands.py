@@ -17,7 +17,7 @@ _MOST_BYTES = 100_000
 
 
 @dataclass(frozen=True, slots=True)
-class Command:
+class DashboardCommand:
     """A command as typed. ``exit_code`` is None while it runs."""
 
     line: str
@@ -59,13 +59,13 @@ class Commands:
         """The command that runs now; empty when there is none."""
         return self._last.line if self._last is not None and self._last.process.poll() is None else ""
 
-    def latest(self) -> Command | None:
+    def latest(self) -> DashboardCommand | None:
         if self._last is None:
             return None
         exit_code = self._last.process.poll()
         # The process writes at this file's own position, which must not move.
         printed = os.pread(self._last.output.fileno(), _MOST_BYTES, 0).decode("utf-8", "replace")
-        return Command(self._last.line, printed, exit_code)
+        return DashboardCommand(self._last.line, printed, exit_code)
 
     def finish(self) -> None:
         """Wait for a command that still runs; another Ctrl-C interrupts it."""

@@ -35,7 +35,7 @@ _PERIODS = {5: "5 minutes", 15: "15 minutes", 60: "an hour", 360: "6 hours"}
 
 
 @dataclass(frozen=True, slots=True)
-class View:
+class DashboardView:
     """What the page shows: a stack, the topology it was started from, and a folder of reports."""
 
     stack: LiveStack
@@ -53,7 +53,7 @@ class Port:
     url: str
 
 
-def page(view: View) -> Mapping[str, Any]:
+def page(view: DashboardView) -> Mapping[str, Any]:
     """What stays the same while the page is open."""
     plan = view.stack.plan
     return {
@@ -70,7 +70,7 @@ def page(view: View) -> Mapping[str, Any]:
     }
 
 
-def _broken(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _broken(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
     rows = view.servers.rows()
     unchecked = sum(row.state == "checking" for row in rows)
     return {
@@ -81,18 +81,18 @@ def _broken(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapp
     }
 
 
-def _log(view: View, _commands: Commands, chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _log(view: DashboardView, _commands: Commands, chosen: Mapping[str, str]) -> Mapping[str, Any]:
     return log_view(view.stack, chosen)
 
 
-def _requests(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _requests(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
     store = trace_store(view.stack)
     gateways = view.stack.plan.of_kind("gateway")
     failed = store.find(gateways[0].app, failed=True, most=_REQUESTS) if store and gateways else ()
     return {"requests": list(map(traced_view, failed))}
 
 
-def _servers(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _servers(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
     rows = worst_first(view.servers.rows())
     return {
         "rows": rows,
@@ -117,7 +117,7 @@ def _ports(row: ServerRow) -> Sequence[Port]:
     ]
 
 
-def _queues(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _queues(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
     if not view.stack.plan.of_kind("rabbitmq"):
         return {"queues": (), "most": 0}
     broker: RabbitCluster = view.stack.servers.client(view.stack.plan.of_kind("rabbitmq")[0].name)
@@ -125,18 +125,18 @@ def _queues(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapp
     return {"queues": queues_of(depths, broker.consumer_counts()), "most": max(depths.values(), default=0)}
 
 
-def _stuck(view: View, commands: Commands, chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _stuck(view: DashboardView, commands: Commands, chosen: Mapping[str, str]) -> Mapping[str, Any]:
     return {"stuck": [queue for queue in _queues(view, commands, chosen)["queues"] if queue.stuck]}
 
 
-def _network(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _network(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
     plan = view.stack.plan
     summary, _, matrix = matrix_text(expected_table(cluster_of(plan))).partition("\n")
     enforced = view.stack.saved.enforce_policies and not plan.audit_policies
     return {"summary": summary, "matrix": matrix.strip("\n"), "enforced": enforced}
 
 
-def _connections(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _connections(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
     plan = view.stack.plan_with_jobs
     needs = {}
     for server in plan.servers:
@@ -147,42 +147,42 @@ def _connections(view: View, _commands: Commands, _chosen: Mapping[str, str]) ->
     return {"needs": needs, "troubles": dict.fromkeys(needs.keys() - serving, "down") | troubles}
 
 
-def _alerts(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _alerts(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
     rules, sources = any_prometheus(view.stack, lambda server: (server.rules(), alert_sources(server.active_alerts())))
     summaries = {rule.name: rule.summary for rule in view.topology.monitoring.prometheus.rules}
     active = {name: rule for name, rule in rules.items() if rule["state"] in {"firing", "pending"}}
     return {"active": active, "sources": sources, "summaries": summaries, "known": len(rules)}
 
 
-def _faults(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _faults(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
     return {"in_force": active_faults.load(view.stack.id)}
 
 
-def _command(_view: View, commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _command(_view: DashboardView, commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
     return {"command": commands.latest()}
 
 
-def _board(view: View, _commands: Commands, chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _board(view: DashboardView, _commands: Commands, chosen: Mapping[str, str]) -> Mapping[str, Any]:
     board = _chosen_board(view, chosen)
     minutes = int(chosen.get("minutes", "")) if chosen.get("minutes", "") in map(str, _PERIODS) else min(_PERIODS)
     return {"board": board, "panels": drawn(view.stack, board, chosen.get("value", ""), minutes)}
 
 
-def _choices(view: View, _commands: Commands, chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _choices(view: DashboardView, _commands: Commands, chosen: Mapping[str, str]) -> Mapping[str, Any]:
     name, known = values(view.stack, _chosen_board(view, chosen))
     return {"name": name, "values": known}
 
 
-def _chosen_board(view: View, chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _chosen_board(view: DashboardView, chosen: Mapping[str, str]) -> Mapping[str, Any]:
     boards = board_documents(view.topology)
     return boards.get(chosen.get("board", ""), next(iter(boards.values())))
 
 
-def _last_runs(view: View, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _last_runs(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
     return {"runs": last_runs(view.reports), "folder": str(view.reports)}
 
 
-PARTS: Mapping[str, Callable[[View, Commands, Mapping[str, str]], Mapping[str, Any]]] = {
+PARTS: Mapping[str, Callable[[DashboardView, Commands, Mapping[str, str]], Mapping[str, Any]]] = {
     "broken": _broken,
     "stuck": _stuck,
     "log": _log,

@@ -12,7 +12,7 @@ import uvicorn
 
 from sim.cli.dashboard.app import Dashboard
 from sim.cli.dashboard.commands import Commands
-from sim.cli.dashboard.parts import View
+from sim.cli.dashboard.parts import DashboardView
 from sim.cli.dashboard.servers import ServerWatch
 from sim.errors import BadInput
 from sim.stacks.live_stack import LiveStack
@@ -28,7 +28,7 @@ def dashboard(stack: LiveStack, reports: Path) -> Iterator[Dashboard]:
     topology = parse_topology(stack.saved.topology, f"the topology of stack {stack.id}")
     commands = Commands(stack.id)
     with closing(ServerWatch(stack)) as servers:
-        yield Dashboard(View(stack, topology, servers, reports), commands)
+        yield Dashboard(DashboardView(stack, topology, servers, reports), commands)
     commands.finish()
 
 

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from sim.documented.backup.catalogue import Catalogue
     from sim.documented.backup.keys import BackupKey
     from sim.documented.backup.manifest import Manifest
-    from sim.documented.backup.places import Place
+    from sim.documented.backup.places import BackupLocation
     from sim.documented.backup.schedule import Find
     from sim.documented.containers.stack import DocumentedStack
     from sim.servers.protocols.dump_protocol import DumpClient
@@ -87,7 +87,7 @@ def backup(
     logs_every_s = _interval_s("--logs-every", _LOGS_EVERY if logs_every is None else logs_every)
     key = places.backup_key(key_file)
     if listing:
-        place: Place = (
+        place: BackupLocation = (
             places.folder_place(folder, create=False)
             if folder
             else places.bucket_place(places.running_stack(stack), create=False)
@@ -117,7 +117,7 @@ def backup(
         click.echo(options.hint(f"Restore it   sim restore {named}"))
 
 
-def _find(stack: str, names: Sequence[str], folder: Path | None) -> tuple[Sequence[DumpClient], Place]:
+def _find(stack: str, names: Sequence[str], folder: Path | None) -> tuple[Sequence[DumpClient], BackupLocation]:
     found = places.running_stack(stack)
     place = places.folder_place(folder, create=True) if folder else places.bucket_place(found, create=True)
     return tuple(places.databases(found, names).values()), place

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from sim.cli.terminal.spinner import spinner
-from sim.documented.backup.progress import Progress, Step
+from sim.documented.backup.progress import BackupStep, Progress
 
 _MIB = 2**20
 
@@ -15,11 +15,11 @@ _MIB = 2**20
 @contextmanager
 def shown_progress(first: str) -> Iterator[Progress]:
     """Inside the block, print with ``say`` only."""
-    steps: dict[str, Step] = {}
+    steps: dict[str, BackupStep] = {}
     lock = threading.Lock()
     with spinner(first) as shown:
 
-        def report(step: Step) -> None:
+        def report(step: BackupStep) -> None:
             with lock:
                 steps[step.server] = step
                 shown.show(describe([step for step in steps.values() if step.activity]) or first)
@@ -27,7 +27,7 @@ def shown_progress(first: str) -> Iterator[Progress]:
         yield report
 
 
-def describe(steps: list[Step]) -> str:
+def describe(steps: list[BackupStep]) -> str:
     """The step with most to do, and how many others are under way."""
     if not steps:
         return ""

@@ -21,10 +21,10 @@ from sim.errors import BadInput, SimError
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from sim.documented.backup.catalogue import Catalogue, Recovery
+    from sim.documented.backup.catalogue import Catalogue, RestorePlan
     from sim.documented.backup.keys import BackupKey
     from sim.documented.backup.manifest import Manifest, ServerBackup
-    from sim.documented.backup.places import Place
+    from sim.documented.backup.places import BackupLocation
     from sim.documented.backup.progress import Progress
     from sim.documented.containers.stack import DocumentedStack
     from sim.servers.protocols.dump_protocol import DumpClient
@@ -66,7 +66,7 @@ def restore(
     key = places.backup_key(key_file)
     given = Path(backup)
     target = places.running_stack(into or stack)
-    place: Place
+    place: BackupLocation
     if given.is_dir() or len(given.parts) > 1:
         place = places.folder_place(given.parent, create=False)
     else:
@@ -92,13 +92,13 @@ class _Restore:
 
     target: DocumentedStack
     servers: Mapping[str, DumpClient]
-    place: Place
+    place: BackupLocation
     key: BackupKey
     made: Manifest
     saved: Sequence[ServerBackup]
     progress: Progress
 
-    def run(self, before_s: int | None, *, latest: bool, copy: bool) -> Sequence[Recovery]:
+    def run(self, before_s: int | None, *, latest: bool, copy: bool) -> Sequence[RestorePlan]:
         from sim.documented.backup import restoring  # noqa: PLC0415 - drivers are imported only when needed
         from sim.documented.backup.catalogue import LogsEndError, read_catalogue  # noqa: PLC0415
         from sim.documented.containers.data.restore_guard import guarded_restore  # noqa: PLC0415
@@ -106,14 +106,14 @@ class _Restore:
         servers, place, key, progress = self.servers, self.place, self.key, self.progress
         replays = self._can_replay(required=latest or before_s is not None)
 
-        def select(catalogue: Catalogue) -> tuple[Recovery, ...]:
+        def select(catalogue: Catalogue) -> tuple[RestorePlan, ...]:
             if not replays:
                 return tuple(catalogue.recovery(database, None) for database in self.saved)
             until_s = catalogue.latest_s(self.made, self.saved) if latest else before_s
             return catalogue.recoveries(self.made, self.saved, until_s)
 
         catalogue = read_catalogue(place, key)
-        checked = tuple["Recovery", ...]()
+        checked = tuple["RestorePlan", ...]()
         with suppress(*([LogsEndError] if copy else [])):  # the copy saves the latest binary logs, too
             checked = select(catalogue)
             restoring.verify(checked, servers, place, key, progress)

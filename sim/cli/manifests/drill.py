@@ -41,11 +41,11 @@ from sim.verify.context import Hooks
 from sim.verify.drills.drill import Drill
 from sim.verify.drills.table import DRILLS
 from sim.verify.options import LiveOptions
-from sim.verify.pipeline import Request, verify
+from sim.verify.pipeline import VerifyRequest, verify
 from sim.verify.report import write
 from sim.verify.report.formats.runbook import as_operation, drill_runbook
 from sim.verify.report.model import Report
-from sim.verify.report.repeat_command import Command
+from sim.verify.report.repeat_command import RepeatCommand
 from sim.verify.sources import Sources
 
 _DRILLS = {drill.option: drill for drill in DRILLS if drill.option != "upgrade"}
@@ -118,9 +118,9 @@ def run_drill(stack_id: str, name: str, workloads: Sequence[str], *, seed: int |
 
 
 def _verify_live(stack: ManifestStack, sources: Sources, drill: Drill, options: LiveOptions, folder: Path) -> Report:
-    request = Request(
+    request = VerifyRequest(
         sources=sources,
-        command=Command(sources.command()),
+        command=RepeatCommand(sources.command()),
         strict=False,
         why_no_topology="one drill",
         acceptances=acceptances_of(None, project_of(sources.folder)),

@@ -67,9 +67,14 @@ def plan_for(manifests: Mapping[str, Any], *, as_json: bool) -> Plan:
 
 
 def start_plan(  # noqa: PLR0917 - a watch has them all at hand
-    plan: Plan, name: str, ports: Sequence[str], yes: bool, progress: Say | None = None, told: set[str] | None = None
+    plan: Plan,
+    name: str,
+    ports: Sequence[str],
+    yes: bool,
+    progress: Say | None = None,
+    printed_notes: set[str] | None = None,
 ) -> ManifestStack:
-    """``progress`` takes the place of the usual lines. The notes that were ``told`` are not repeated."""
+    """``progress`` takes the place of the usual lines. The notes that were ``printed_notes`` are not repeated."""
     project = plan.live.project
     if cluster_state.is_kept(name) and not cluster_state.has_manifests(name):
         raise BadInput(f"Cluster {name!r} is up with something else.", next_step="another --stack name")
@@ -83,10 +88,10 @@ def start_plan(  # noqa: PLR0917 - a watch has them all at hand
         started_stack(plan.sources, plan.units, live, show, consent, required_names=typed_names) as started,
     ):
         cluster_state.mark_developed(name, _folder_of(plan))
-    told = set() if told is None else told
-    for note in (note for note in started.notes if note not in told):
+    printed_notes = set() if printed_notes is None else printed_notes
+    for note in (note for note in started.notes if note not in printed_notes):
         print_note(note)
-    told.update(started.notes)
+    printed_notes.update(started.notes)
     started.stack.publish_addresses(_wanted_ports(started.stack, requested, are_typed=bool(ports)), print_note)
     return started.stack
 

@@ -22,7 +22,7 @@ from sim.cli.verify.plan import Plan
 from sim.develop.stack import ManifestStack
 from sim.develop.starting import refuse_unreadable
 from sim.develop.watch.copying import Copier
-from sim.develop.watch.routes import Route, Watched, Work
+from sim.develop.watch.routes import SyncRoute, WatchedFiles, Work
 from sim.errors import BadInput, RigError, SimError, Unreachable
 from sim.manifests.read.streams import is_pipe
 from sim.report.printable import one_line, printable
@@ -51,7 +51,7 @@ class _Watch:
         refuse_unreadable(self._plan.units[0], self._plan.sources)
         self._watched = _watched(self._plan)
         self._unbuilt = set(self._watched.builds)
-        self._uncopied: dict[Route, set[Path]] = {}
+        self._uncopied: dict[SyncRoute, set[Path]] = {}
         self._failures: Mapping[str, str] = {}
         self._unapplied = frozenset[str]()
         self._never_up: set[str] = set()
@@ -119,7 +119,7 @@ class _Watch:
         if needs_a_rollout:
             yield from self._roll_out(progress)
 
-    def _copy(self, copies: Mapping[Route, Collection[Path]], replaced_images: Collection[str] = ()) -> None:
+    def _copy(self, copies: Mapping[SyncRoute, Collection[Path]], replaced_images: Collection[str] = ()) -> None:
         """Asks before a restart drops files. What it was not allowed to copy waits for the next copy."""
         for route, files in copies.items():
             self._uncopied.setdefault(route, set()).update(files)
@@ -185,19 +185,19 @@ def _print_error(head: str, error: Exception) -> None:
     click.echo(printable("\n  ".join([one_line(head), *str(error).splitlines()])))
 
 
-def _watched(plan: Plan) -> Watched:
+def _watched(plan: Plan) -> WatchedFiles:
     """Raises BadInput."""
     sources, project, inventory = plan.sources, plan.live.project, plan.inventory
     for sync in (sync for sync in project.sync if not sync.path.exists()):
         raise BadInput(f"{project.file}: the path {sync.path} of sync does not exist.", next_step="correct it")
     paired = paired_syncs(inventory, sources.folder, project.sync)
-    return Watched(
+    return WatchedFiles(
         unit=plan.units[0],
         named=[*sources.files, *sources.values, *filter(None, [project.file]), *compose_files_near(sources.folder)],
         builds=paired_builds(inventory, sources.folder, project.build),
-        routes=[Route(sync, workload, container.name, container.image) for sync, workload, container in paired],
+        routes=[SyncRoute(sync, workload, container.name, container.image) for sync, workload, container in paired],
     )
 
 
-def _described(routes: Sequence[Route]) -> set[object]:
+def _described(routes: Sequence[SyncRoute]) -> set[object]:
     return {(route.sync, route.workload.id, route.container) for route in routes}

@@ -12,8 +12,8 @@ import click
 
 from sim.cli import options
 from sim.documented.capacity.calibration import Calibration, default_calibration, read_calibration
-from sim.documented.capacity.findings import Finding, findings, unmeasured
-from sim.documented.capacity.forecast import Forecast, Platform
+from sim.documented.capacity.findings import CapacityFinding, findings, unmeasured
+from sim.documented.capacity.forecast import CapacityModel, Forecast
 from sim.documented.capacity.run_calibration import calibration_of_run
 from sim.documented.capacity.stations import deployments
 from sim.documented.report.capacity import document, lines, milliseconds, percent, rate, sources, verdict
@@ -85,7 +85,7 @@ def capacity(
     topology = read_topology_file(topology_path).topology
     bound_s = topology.gateway.objectives.p99_s
     environment = chosen_environment(topology, environment, "production")
-    platform = Platform(deployments(topology, environment), measured)
+    platform = CapacityModel(deployments(topology, environment), measured)
     if rps is None and users is None:
         _sweep(platform, environment, bound_s, as_json=as_json)
         context.exit(EXIT_PASS)
@@ -119,7 +119,7 @@ def _new_calibration(stack: str | None) -> Calibration:
 
 def _print(
     forecast: Forecast,
-    found: tuple[Finding, ...],
+    found: tuple[CapacityFinding, ...],
     measured: Calibration,
     *,
     environment: str,
@@ -151,7 +151,7 @@ def _print(
     _print_findings(found, measured)
 
 
-def _print_findings(found: Sequence[Finding], measured: Calibration) -> None:
+def _print_findings(found: Sequence[CapacityFinding], measured: Calibration) -> None:
     for finding in found:
         click.echo(_wrap(f"{finding.kind.value}: {', '.join(finding.names)} {finding.text}", "- ", "  "))
     click.secho(_wrap(sources(measured), ""), dim=True)
@@ -162,7 +162,7 @@ def _wrap(text: str, first: str, rest: str | None = None) -> str:
     return textwrap.fill(text, _WIDTH, initial_indent=first, subsequent_indent=indent, break_on_hyphens=False)
 
 
-def _sweep(platform: Platform, environment: str, bound_s: float, *, as_json: bool) -> None:
+def _sweep(platform: CapacityModel, environment: str, bound_s: float, *, as_json: bool) -> None:
     """One line per order of magnitude."""
     forecasts = {}
     for users in _SWEEP_USERS:

@@ -16,9 +16,9 @@ from sim.cli.performance.compare_builds import BuildComparison, is_build, try_bu
 from sim.documented.backends.preparing import StackOptions
 from sim.documented.checks.judging import exit_code
 from sim.documented.comparison.judgement import FEWEST_REPEATS, USUAL_REPEATS, compare
-from sim.documented.comparison.model import LEAST_CHANGE, MUST_SEE, Comparison, Question
+from sim.documented.comparison.model import LEAST_CHANGE, MUST_SEE, Comparison, ComparisonRequest
 from sim.documented.comparison.runs import read_build
-from sim.documented.report.comparison import Row, document, heads, render_comparison_junit, rows
+from sim.documented.report.comparison import ComparisonRow, document, heads, render_comparison_junit, rows
 from sim.documented.report.comparison_page import render_comparison_html
 from sim.documented.report.write import JUNIT_FILE, PAGE_FILE
 from sim.errors import BadInput
@@ -116,7 +116,7 @@ def compare_runs(
 
     Exit 0: nothing got worse by --must-see or more; 1: something got worse; 3: inconclusive.
     """  # noqa: D301 - the control character makes click keep the line breaks below it
-    question = Question(scenarios, metrics, min(LEAST_CHANGE, must_see / 100), must_see / 100)
+    question = ComparisonRequest(scenarios, metrics, min(LEAST_CHANGE, must_see / 100), must_see / 100)
     directory: Path | None = None
     if is_build(before) and is_build(after):
         wanted = StackOptions(
@@ -191,7 +191,7 @@ def print_comparison(console: Console, comparison: Comparison) -> None:
         )
 
 
-def _figure(console: Console, row: Row) -> Text:
+def _figure(console: Console, row: ComparisonRow) -> Text:
     symbol = _ASCII[row.symbol] if console.options.ascii_only else row.symbol
     text = Text(f"{symbol} ", style=_STYLES[row.kind])
     text.append(f"{row.metric:<{_METRIC_COLUMNS}} {row.before:>9} {row.after:>9} {row.change:>9}", "default")

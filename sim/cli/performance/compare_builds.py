@@ -13,7 +13,7 @@ from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say
 from sim.clock import SystemClock
 from sim.documented.backends.preparing import StackOptions, check_names, prepare
-from sim.documented.comparison.runs import Build, read_build
+from sim.documented.comparison.runs import ComparedBuild, read_build
 from sim.documented.run.execution import Run
 from sim.documented.run.interleaved_runs import AFTER, BEFORE, BuildUnderTest, run_interleaved
 from sim.documented.run.selection import select
@@ -69,7 +69,7 @@ def parse_build(text: str) -> Mapping[str, str]:
     return found
 
 
-def try_builds(before: str, after: str, trial: BuildComparison) -> tuple[Build, Build, Path]:
+def try_builds(before: str, after: str, trial: BuildComparison) -> tuple[ComparedBuild, ComparedBuild, Path]:
     """Runs both builds alternately. Returns their repeats and the folder that contains them.
 
     Raises SimError for wrong input before anything is started.

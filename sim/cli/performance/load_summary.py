@@ -8,7 +8,7 @@ from dataclasses import asdict
 
 from sim.checks.statistics.load_history import CPU_SHARE, LATE_BOUND_S, UNSENT_SHARE
 from sim.documented.load.limits import LoadVerdict
-from sim.load.samples import Kind, LoadReport
+from sim.load.samples import LoadReport, RequestStatistics
 from sim.verdict import Status
 
 _SHARES = (0.5, 0.9, 0.95, 0.99, 0.999)
@@ -45,8 +45,10 @@ def lines(url: str, seed: int, report: LoadReport, verdict: LoadVerdict | None =
         yield "interrupted: the results cover only the part that ran"
     yield ""
     yield "latency from the scheduled time"
-    told = [f"p{100 * share:g} {_ms(report.latencies.quantile_s(share))}" for share in _SHARES]
-    yield "  " + ("  ".join([*told, f"max {_ms(report.latencies.max_s)}"]) if report.good else "no successful request")
+    percentiles = [f"p{100 * share:g} {_ms(report.latencies.quantile_s(share))}" for share in _SHARES]
+    yield "  " + (
+        "  ".join([*percentiles, f"max {_ms(report.latencies.max_s)}"]) if report.good else "no successful request"
+    )
     yield ""
     yield f"{'request':<{_NAME}}{'service':<14}{'count':>7}{'errors':>8}{'p50':>9}{'p99':>10}"
     for kind in sorted(report.kinds, key=lambda k: -k.count):
@@ -74,11 +76,11 @@ def _verdict_lines(verdict: LoadVerdict) -> Iterator[str]:
         yield from textwrap.wrap(f"not sent, so not judged: {', '.join(verdict.not_sent)}", 80, subsequent_indent="  ")
 
 
-def _row(kind: Kind) -> str:
-    told = [_ms(kind.latencies.quantile_s(share)) if kind.latencies.count else "none" for share in (0.5, 0.99)]
+def _row(kind: RequestStatistics) -> str:
+    percentiles = [_ms(kind.latencies.quantile_s(share)) if kind.latencies.count else "none" for share in (0.5, 0.99)]
     return (
         f"{kind.name[: _NAME - 1]:<{_NAME}}{(kind.service or 'object store')[:13]:<14}{kind.count:>7}{kind.errors:>8}"
-        f"{told[0]:>9}{told[1]:>10}"
+        f"{percentiles[0]:>9}{percentiles[1]:>10}"
     )
 
 

@@ -18,8 +18,8 @@ from sim.documented.backends.preparing import StackOptions, available_kinds, pla
 from sim.documented.comparison.runs import Repeat, run_folders
 from sim.documented.record import RECORD_FILE, read_record
 from sim.documented.render.documented import documented_images
-from sim.documented.report.checklist.boxes import BOXES, Phase
-from sim.documented.report.checklist.evidence import Evidence, State, tick
+from sim.documented.report.checklist.boxes import BOXES, ChecklistPhase
+from sim.documented.report.checklist.evidence import ChecklistEvidence, State, tick
 from sim.documented.report.checklist.text import checklist_text
 from sim.documented.report.checklist_page import render_checklist_html
 from sim.documented.report.summary import in_memory
@@ -42,7 +42,7 @@ _REPORTS = Path("reports")
 
 
 @click.command()
-@click.argument("phase", type=click.Choice([phase.value for phase in Phase]), required=False)
+@click.argument("phase", type=click.Choice([phase.value for phase in ChecklistPhase]), required=False)
 @click.option(
     "--reports",
     type=click.Path(path_type=Path, file_okay=False),
@@ -127,7 +127,7 @@ def checklist(
         topology_path, environment
     )
     runs = tuple(_runs(reports, topology))
-    evidence = Evidence(
+    evidence = ChecklistEvidence(
         runs=runs,
         scenarios=scenarios,
         manifests=audits,

@@ -17,7 +17,7 @@ from sim.cli.runs.quiet_view import quiet_output
 from sim.cli.runs.run_view import run_output
 from sim.cli.runs.runtime import runtime_option
 from sim.cli.terminal.spinner import is_animated, say
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 from sim.documented.backends.preparing import StackOptions
 from sim.documented.checks.judging import exit_code
 from sim.documented.kubernetes.shared.backend import NamedContext
@@ -232,7 +232,7 @@ def run(
     )
     if context_name or print_role:
         backend = NamedContext(
-            environment, Limits(time_limit, probe_image=probe_image, probe_user=probe_user), say, disposable
+            environment, RunLimits(time_limit, probe_image=probe_image, probe_user=probe_user), say, disposable
         )
         request = replace(request, backend=backend, reuse=True, stack=context_name)
         if dry_run or print_role:

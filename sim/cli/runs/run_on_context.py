@@ -35,7 +35,7 @@ def print_dry_run(backend: NamedContext, request: RunRequest) -> None:
     assert found is not None  # noqa: S101 - a context starts nothing
     reasons = Counter(omission.reason for omission in chosen.left_out)
     lines = [
-        *own_objects(KubernetesApi(Context(found.name)), backend.remit(found.name, found.plan)),
+        *own_objects(KubernetesApi(Context(found.name)), backend.authorization(found.name, found.plan)),
         "",
         "Logs in to these servers, reads their Secrets and logs, and runs commands in their pods; it stops none",
         *(f"  {server.namespace}/{server.name}" for server in found.plan.servers),

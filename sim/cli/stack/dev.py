@@ -18,7 +18,7 @@ from sim.errors import BadInput, RigError
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from sim.stacks.development.local_service import Place
+    from sim.stacks.development.local_service import LocalProgramSettings
     from sim.stacks.live_stack import LiveStack
     from sim.topology.plan.model import ServerSpec
 
@@ -117,11 +117,11 @@ def _replaceable_pods(stack: LiveStack, service: str) -> Sequence[ServerSpec]:
 
 def _prepare_place(
     stack: LiveStack, pods: Sequence[ServerSpec], port: int | None, undo: ExitStack, *, yes: bool
-) -> Place:
+) -> LocalProgramSettings:
     from sim.develop.opening import data_at_risk, runs_manifests
     from sim.documented.containers.relay_container import in_place_of
     from sim.documented.servers.planning.connections import service_variables
-    from sim.stacks.development.local_service import Place, free_port
+    from sim.stacks.development.local_service import LocalProgramSettings, free_port
 
     if runs_manifests(stack):
         from sim.develop.local_process import place_of
@@ -135,4 +135,4 @@ def _prepare_place(
     listens = port or free_port()
     ports = {"HTTP_PORT": str(listens), "PORT": str(listens), "METRICS_PORT": str(free_port())}
     variables = service_variables(stack.plan, pods[0], published, stack.secrets, ports)
-    return Place(variables, listens, partial(in_place_of, stack, pods, listens))
+    return LocalProgramSettings(variables, listens, partial(in_place_of, stack, pods, listens))

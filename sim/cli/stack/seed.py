@@ -15,7 +15,7 @@ from sim.cli.terminal.progress import console, is_live
 from sim.cli.terminal.spinner import spinner
 from sim.clock import SystemClock
 from sim.documented.seeding.client import ShopClient, check_gateway, checked_url, new_session, served
-from sim.documented.seeding.fill import Outcome, Progress, fill
+from sim.documented.seeding.fill import Progress, SeedingCounts, fill
 from sim.documented.seeding.generate import MOST_PRODUCTS, generate
 from sim.documented.seeding.shop import SERVICES, part_for
 from sim.documented.servers.service.environment import AUTH
@@ -150,7 +150,7 @@ def _progress(*, quiet: bool) -> Iterator[Progress]:
         yield lambda what, done, total: line.update(f"{what} ({done}/{total})")
 
 
-def _document(url: str, seed: int, outcome: Outcome, left_out: Sequence[str]) -> dict[str, object]:
+def _document(url: str, seed: int, outcome: SeedingCounts, left_out: Sequence[str]) -> dict[str, object]:
     return {
         "url": url,
         "seed": seed,
@@ -163,7 +163,7 @@ def _document(url: str, seed: int, outcome: Outcome, left_out: Sequence[str]) ->
     }
 
 
-def _print(url: str, seed: int, outcome: Outcome, left_out: Sequence[str]) -> None:
+def _print(url: str, seed: int, outcome: SeedingCounts, left_out: Sequence[str]) -> None:
     click.echo(f"seed {seed} at {url}")
     if outcome.changed:
         click.echo(_describe_counts("made", outcome.made))

@@ -23,8 +23,8 @@ from sim.cluster.ports.local_ports import local_port
 from sim.cluster.resources import SERVICES
 from sim.cluster.running import RunningCluster
 from sim.documented.backends.preparing import StackOptions
+from sim.documented.kubernetes.deploying import deploy_platform, heal_platform, open_platform, platform_manifests
 from sim.documented.kubernetes.planning import check_options, checked_plan, prepare_plan
-from sim.documented.kubernetes.raising import heal_platform, open_platform, platform_manifests, raise_platform
 from sim.documented.kubernetes.risks import data_at_risk
 from sim.documented.kubernetes.stack import ClusterStack, load_platform
 from sim.engine.connection import connect
@@ -63,7 +63,7 @@ def up_on_kubernetes(
         say(f"applying the overlay {plan.environment}")
         try:
             with startup_progress(tuple(server.name for server in plan.servers)) as progress:
-                stack = raise_platform(client, running, plan, options.images, progress)
+                stack = deploy_platform(client, running, plan, options.images, progress)
         except SimError:
             if running.keep:
                 say(f"kept: cluster {name} (sim cluster kubeconfig --stack {name}; sim cluster down --stack {name})")

@@ -18,7 +18,7 @@ _SHOP = frozenset({"products", "auth"})
 
 
 @dataclass(frozen=True, slots=True)
-class Login:
+class SuggestedLogin:
     """An account that the welcome text suggests.
 
     ``secret`` is the name of the password among the stack's credentials, not the password itself.
@@ -68,9 +68,9 @@ class Welcome:
     gateway: str
     secure: SecureAddress | None
     has_goods: bool
-    administrator: Login | None
+    administrator: SuggestedLogin | None
     broker: str
-    broker_login: Login | None
+    broker_login: SuggestedLogin | None
     consoles: Mapping[str, str]
     own_gateway: bool = False
     own_services: tuple[str, ...] = ()
@@ -150,11 +150,13 @@ def welcome(stack: str, plan: Plan, rows: Sequence[ServerRow]) -> Welcome:
         ),
         has_goods={facts[row.name]["service"] for row in ready if row.kind == "service" and row.name not in own}
         >= _SHOP,
-        administrator=Login(administrators[0]["admin_email"], administrators[0]["admin_password_secret"])
+        administrator=SuggestedLogin(administrators[0]["admin_email"], administrators[0]["admin_password_secret"])
         if administrators
         else None,
         broker=_url(ready, "rabbitmq", "management"),
-        broker_login=Login(facts[brokers[0].name]["admin_user"], facts[brokers[0].name]["admin_password_secret"])
+        broker_login=SuggestedLogin(
+            facts[brokers[0].name]["admin_user"], facts[brokers[0].name]["admin_password_secret"]
+        )
         if brokers
         else None,
         consoles=consoles,
@@ -177,7 +179,7 @@ def _from_home(path: Path) -> str:
     return f"~/{shlex.quote(str(path.relative_to(home)))}" if path.is_relative_to(home) else shlex.quote(str(path))
 
 
-def _calls(gateway: str, login: Login | None, secrets: Mapping[str, str], *, path: str) -> list[str]:
+def _calls(gateway: str, login: SuggestedLogin | None, secrets: Mapping[str, str], *, path: str) -> list[str]:
     """Two curl commands to copy: one without a login, one that logs in as the administrator."""
     calls = [f"  curl -s {shlex.quote(gateway + path)}"]
     if login:

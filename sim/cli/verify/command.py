@@ -17,7 +17,7 @@ from sim.cli.terminal.spinner import say
 from sim.cli.verify.baseline import baseline_of
 from sim.cli.verify.command_lines import next_command
 from sim.cli.verify.options import COPIES, VerifyOptions, verify_options
-from sim.cli.verify.output import kept_cluster_text, print_report, showing_progress, telling_news
+from sim.cli.verify.output import kept_cluster_text, print_report, reporting_news, showing_progress
 from sim.cli.verify.plan import Plan, make_plan, with_project_defaults
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN
 from sim.manifests.discover.inventory import Inventory
@@ -26,7 +26,7 @@ from sim.verdict import Status
 from sim.verify.context import Hooks, RunState, Verification
 from sim.verify.images import notes_on_unmatched
 from sim.verify.options import NO_DRILLS, LiveOptions
-from sim.verify.pipeline import Request, verify
+from sim.verify.pipeline import VerifyRequest, verify
 from sim.verify.report import write
 from sim.verify.report.formats.document import JSON_FILE
 from sim.verify.report.model import Report
@@ -111,10 +111,10 @@ def _with_chosen_cluster(options: VerifyOptions, plan: Plan, progress: Progress)
         site = site_for(options, plan.inventory, progress)
         return replace(plan.live, deploy=site) if site else None
     if options.is_for_users_cluster:
-        from sim.cli.verify.on_context import remit_for  # noqa: PLC0415 - slow to load
+        from sim.cli.verify.on_context import authorization_for  # noqa: PLC0415 - slow to load
 
-        remit = remit_for(options, plan.inventory, plan.steps, plan.live)
-        return replace(plan.live, shared=remit) if remit else None
+        authorization = authorization_for(options, plan.inventory, plan.steps, plan.live)
+        return replace(plan.live, shared=authorization) if authorization else None
     return plan.live
 
 
@@ -126,7 +126,7 @@ def _run(options: VerifyOptions, plan: Plan, progress: Progress) -> _Finished:
     ):
         context = verification_of(options, plan, folder, progress)
         request = request_of(options, plan, baseline)
-        report = verify(context, request, telling_news(is_comparing=baseline is not None))
+        report = verify(context, request, reporting_news(is_comparing=baseline is not None))
         return _Finished(report, folder, write.write_report(report, folder), context.state.kept_cluster)
 
 
@@ -147,8 +147,8 @@ def _present(options: VerifyOptions, plan: Plan, finished: _Finished) -> None:
         write_output(path, finished.files[COPIES[form]])
 
 
-def request_of(options: VerifyOptions, plan: Plan, baseline: Baseline | None) -> Request:
-    return Request(
+def request_of(options: VerifyOptions, plan: Plan, baseline: Baseline | None) -> VerifyRequest:
+    return VerifyRequest(
         sources=plan.sources,
         command=plan.command,
         strict=options.strict,

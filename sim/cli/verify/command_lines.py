@@ -8,7 +8,7 @@ import click
 
 from sim.cli.options import split_names
 from sim.cli.verify.options import VerifyOptions
-from sim.verify.report.repeat_command import Command
+from sim.verify.report.repeat_command import RepeatCommand
 from sim.verify.sources import Sources
 
 _DEPLOYING = (
@@ -37,9 +37,9 @@ def next_command(sources: Sources, options: VerifyOptions) -> str:
     return " ".join(words)
 
 
-def deploying_command(sources: Sources, options: VerifyOptions) -> Command:
+def deploying_command(sources: Sources, options: VerifyOptions) -> RepeatCommand:
     """The command that deploys the same, for the report's Repeat commands. The report redacts it."""
-    return Command(
+    return RepeatCommand(
         text=" ".join([sources.command(), *map(shlex.quote, _typed_words(*_DEPLOYING))]),
         url=shlex.join(_typed_words("url")),
         load=shlex.join(_typed_words("locustfile", "workers")),

@@ -12,11 +12,11 @@ from sim.cluster.api import Context, KubernetesApi
 from sim.cluster.ephemeral import preflight
 from sim.cluster.ephemeral.cluster import namespace_exists
 from sim.cluster.ephemeral.removal import remove_dead_runs
-from sim.cluster.ephemeral.site import Site
+from sim.cluster.ephemeral.site import DeploySite
 from sim.cluster.ephemeral.storage import require_new_volumes
 from sim.cluster.resources import NAMESPACES, name_of
 from sim.cluster.shared import lease
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 from sim.manifests.discover.inventory import Inventory
 from sim.report.printable import one_line
 from sim.support.settings.project import find_project
@@ -25,7 +25,7 @@ from sim.verify.deployment.confinement import Confinement, confine, namespaces_f
 from sim.verify.deployment.requested_claims import requested_claims
 
 
-def site_for(options: VerifyOptions, inventory: Inventory, say: Callable[[str], None]) -> Site | None:
+def site_for(options: VerifyOptions, inventory: Inventory, say: Callable[[str], None]) -> DeploySite | None:
     """Returns where the manifests will be deployed, once sim has seen that they can be. Raises BadInput.
 
     None once ``--print-role`` or ``--dry-run`` has printed its answer.
@@ -33,8 +33,8 @@ def site_for(options: VerifyOptions, inventory: Inventory, say: Callable[[str], 
     if options.print_role or options.context_name is None:  # only --print-role works without a context
         click.echo(yaml.safe_dump(preflight.cluster_role(), sort_keys=False, default_flow_style=None), nl=False)
         return None
-    limits = Limits(options.time_limit, probe_image=options.probe_image, probe_user=options.probe_user)
-    site = Site(options.context_name, limits, options.storage_class, find_project().trusted_provisioners)
+    limits = RunLimits(options.time_limit, probe_image=options.probe_image, probe_user=options.probe_user)
+    site = DeploySite(options.context_name, limits, options.storage_class, find_project().trusted_provisioners)
     api = KubernetesApi(Context(site.context))
     preflight.require_permissions(api)
     if not options.dry_run:
@@ -51,7 +51,7 @@ def site_for(options: VerifyOptions, inventory: Inventory, say: Callable[[str], 
     return site
 
 
-def _preview(site: Site, server: str, inventory: Inventory, namespaces: Collection[str]) -> Iterator[str]:
+def _preview(site: DeploySite, server: str, inventory: Inventory, namespaces: Collection[str]) -> Iterator[str]:
     adapted = adapt(inventory, Supply({}, storage_class=site.storage_class))
     confine(adapted, inventory, Confinement("sim-deploy", {name: {} for name in namespaces}, site.limits.probe_image))
     use_loaded_images(adapted, inventory, site.context)

@@ -10,9 +10,9 @@ import click
 from sim.cli import context_options
 from sim.cli.verify.options import VerifyOptions
 from sim.cluster.api import Context, KubernetesApi
-from sim.cluster.shared.cluster import Remit
+from sim.cluster.shared.cluster import Authorization
 from sim.cluster.shared.consent import Consent, ask_consent
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 from sim.errors import BadInput
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Step
@@ -24,7 +24,9 @@ from sim.verify.options import LiveOptions
 from sim.verify.permissions import activities_of, namespaces_of
 
 
-def remit_for(options: VerifyOptions, inventory: Inventory, steps: Sequence[Step], live: LiveOptions) -> Remit | None:
+def authorization_for(
+    options: VerifyOptions, inventory: Inventory, steps: Sequence[Step], live: LiveOptions
+) -> Authorization | None:
     """What may be done there; None once ``--print-role`` or ``--dry-run`` has printed its answer."""
     activities = activities_of(steps, live.drills)
     if not activities:
@@ -39,12 +41,12 @@ def remit_for(options: VerifyOptions, inventory: Inventory, steps: Sequence[Step
     consent = replace(consent, disposable_elsewhere=elsewhere)
     if elsewhere and Step.SURVIVES in steps:
         _require_reached(api, inventory, consent, live)
-    limits = Limits(options.time_limit, options.error_limit, options.probe_image, options.probe_user)
-    remit = Remit(consent, activities, limits)
+    limits = RunLimits(options.time_limit, options.error_limit, options.probe_image, options.probe_user)
+    authorization = Authorization(consent, activities, limits)
     if options.dry_run:
-        click.echo("\n".join(preview(inventory, remit, steps, replace(live, shared=remit))))
+        click.echo("\n".join(preview(inventory, authorization, steps, replace(live, shared=authorization))))
         return None
-    return remit
+    return authorization
 
 
 def _require_reached(api: KubernetesApi, inventory: Inventory, consent: Consent, live: LiveOptions) -> None:

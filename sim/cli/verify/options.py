@@ -11,7 +11,7 @@ from sim import acceptance
 from sim.cli import context_options, options
 from sim.cli.manifests.options import deployment_options
 from sim.cli.terminal.consent import yes_option
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 from sim.verify.report import write
 
 
@@ -198,7 +198,7 @@ _OPTIONS = (
     click.option(
         "--error-limit",
         type=click.FloatRange(0, 100),
-        default=Limits().error_percent,
+        default=RunLimits().error_percent,
         show_default=True,
         metavar="PERCENT",
         help="With --context: stop and undo when more requests to undisturbed workloads fail.",

@@ -21,7 +21,7 @@ from sim.support.waiting_text import without_time_left
 from sim.support.wrapping import wrapped
 from sim.verify.report.causes import causes_of
 from sim.verify.report.formats.causes_text import News
-from sim.verify.report.formats.terminal import View
+from sim.verify.report.formats.terminal import TerminalView
 from sim.verify.report.model import Report
 from sim.verify.report.rows import unit_rows
 
@@ -57,7 +57,7 @@ def showing_progress() -> Iterator[Callable[[str], None]]:
         yield progress
 
 
-def telling_news(*, is_comparing: bool) -> Callable[[Report], None]:
+def reporting_news(*, is_comparing: bool) -> Callable[[Report], None]:
     """The function that prints new findings: on standard error, so that ``--json`` stays one document."""
     news = News(text_columns(), is_comparing=is_comparing)
 
@@ -87,7 +87,7 @@ def _workload_to_look_at(inventory: Inventory, report: Report) -> Workload | Non
 
 
 def print_report(report: Report, page: Path, *, everything: bool, command: str = "") -> None:
-    view = View(text_columns(), everything=everything, command=command)
+    view = TerminalView(text_columns(), everything=everything, command=command)
     if report.notes:
         say(click.unstyle(view.notes(report)))
     echo_text(view.text(report, page))

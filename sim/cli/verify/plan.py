@@ -29,7 +29,7 @@ from sim.support.settings.project import Project, find_project
 from sim.support.shard_choice import ShardChoice
 from sim.verify.images import notes_on_unmatched, with_repositories
 from sim.verify.options import NO_DRILLS, LiveOptions
-from sim.verify.report.repeat_command import Command
+from sim.verify.report.repeat_command import RepeatCommand
 from sim.verify.sources import Sources
 
 
@@ -45,7 +45,7 @@ class Plan:
     acceptances: tuple[Acceptance, ...]
     since: Path | None
     """The folder of the report that ``--since`` names."""
-    command: Command
+    command: RepeatCommand
     kind_advice: str
     """How to run the live steps with kind, if sim's nodes cannot run on this machine; else empty."""
 
@@ -126,7 +126,7 @@ def plan_without_settings(sources: Sources, acceptances: tuple[Acceptance, ...] 
         live=LiveOptions(),
         acceptances=acceptances,
         since=None,
-        command=Command(),
+        command=RepeatCommand(),
         kind_advice="",
     )
 

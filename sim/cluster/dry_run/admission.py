@@ -7,7 +7,7 @@ from contextlib import contextmanager, suppress
 from functools import partial
 
 from sim.clock import SystemClock
-from sim.cluster.dry_run.session import Session, sendable
+from sim.cluster.dry_run.session import DryRunSession, sendable
 from sim.cluster.resources import Object, namespace_of
 from sim.errors import Refused
 from sim.manifests.discover.containers import at
@@ -29,7 +29,7 @@ def _of(objects: Objects, *kinds: str) -> list[Object]:
     return [sendable(data) for known, data in objects.items() if known.kind in kinds]
 
 
-def prepare(session: Session, objects: Objects, operated_groups: Collection[str] = ()) -> None:
+def prepare(session: DryRunSession, objects: Objects, operated_groups: Collection[str] = ()) -> None:
     """A namespace that the manifests do not create is taken to exist. All of this stays on the server."""
     declared = {namespace["metadata"].get("name"): namespace for namespace in _of(objects, "Namespace")}
 
@@ -50,7 +50,7 @@ def prepare(session: Session, objects: Objects, operated_groups: Collection[str]
             _await_served(session, definition)
 
 
-def _await_served(session: Session, definition: Object) -> None:
+def _await_served(session: DryRunSession, definition: Object) -> None:
     spec = definition["spec"]
     for version in (version["name"] for version in spec["versions"] if version.get("served")):
         sample = {"apiVersion": f"{spec['group']}/{version}", "kind": spec["names"]["kind"]}
@@ -59,7 +59,7 @@ def _await_served(session: Session, definition: Object) -> None:
 
 
 @contextmanager
-def limits_in_force(session: Session, objects: Objects) -> Iterator[None]:
+def limits_in_force(session: DryRunSession, objects: Objects) -> Iterator[None]:
     """The LimitRanges and quotas, with nothing of the quotas used. They are removed afterwards."""
     stored = [body for body in _of(objects, "LimitRange") + _of(objects, "ResourceQuota") if session.store(body)]
     quotas = [body for body in stored if body["kind"] == "ResourceQuota"]
@@ -72,13 +72,13 @@ def limits_in_force(session: Session, objects: Objects) -> Iterator[None]:
         session.api.request("DELETE", session.path(created))
 
 
-def _activate(session: Session, quota: Object) -> None:
+def _activate(session: DryRunSession, quota: Object) -> None:
     """Admission reads a quota's status, not its spec."""
     hard = mapping(at(quota, "spec", "hard"))
     session.set_status(quota, {"hard": hard, "used": dict.fromkeys(hard, "0")})
 
 
-def _await_quotas(session: Session, namespace: str) -> None:
+def _await_quotas(session: DryRunSession, namespace: str) -> None:
     """Admission learns of quotas through a watch. Once it enforces one that was made last, it has them all."""
     canary = _object("ResourceQuota", _CANARY, namespace, spec={"hard": {"count/podtemplates": "0"}})
     pod = {"spec": {"containers": [{"name": "canary", "image": "canary"}]}}

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator
 
 from sim.cluster.api import KubernetesApi
 from sim.cluster.dry_run.admission import limits_in_force, prepare
-from sim.cluster.dry_run.session import Session, sendable
+from sim.cluster.dry_run.session import DryRunSession, sendable
 from sim.cluster.resources import Object
 from sim.manifests.audit.answers import Asked, ServerAnswers
 from sim.manifests.discover.containers import at
@@ -28,13 +28,13 @@ def dry_run(api: KubernetesApi, found: ManifestSet, operated_groups: Collection[
     ServiceAccount; priority and runtime classes; and the definitions of custom kinds that the manifests use, except
     in ``operated_groups``, whose running operators need their own.
     """
-    session = Session(api)
+    session = DryRunSession(api)
     prepare(session, found.objects, operated_groups)
     check(session, found.objects, found.objects)
     return session.answers()
 
 
-def check(session: Session, asked: Objects, whole: Objects) -> None:
+def check(session: DryRunSession, asked: Objects, whole: Objects) -> None:
     """Dry-run ``asked``, a part of the deployment ``whole``, as new objects."""
     accepted: list[ObjectId] = []
 

@@ -12,7 +12,7 @@ from sim.cluster.api import CONFLICT, KubernetesApi
 from sim.cluster.applying import Applier
 from sim.cluster.resources import Object, name_of, namespace_of
 from sim.errors import Refused
-from sim.manifests.audit.answers import Answer, Asked, ServerAnswers
+from sim.manifests.audit.answers import AdmissionAnswer, Asked, ServerAnswers
 from sim.support.object_id import ObjectId
 
 Item = TypeVar("Item")
@@ -32,14 +32,14 @@ _OF_THE_CLUSTER = re.compile(
 _NO_VERDICT = frozenset(str(code.value) for code in HTTPStatus if code in {401, 408, 429} or code >= 502)
 
 
-class Session:
+class DryRunSession:
     """Safe to share between threads. Raises Unreachable if the server stops answering."""
 
     def __init__(self, api: KubernetesApi) -> None:
         self.api = api
         self._applier = Applier(api, MANAGER)
-        self._refusals: list[Answer] = []
-        self._warnings: list[Answer] = []
+        self._refusals: list[AdmissionAnswer] = []
+        self._warnings: list[AdmissionAnswer] = []
         self._unchecked: dict[ObjectId, str] = {}
         self._unserved: set[tuple[str, str]] = set()
         groups = (group["name"] for group in api.request("GET", "/apis").json()["groups"])
@@ -50,7 +50,7 @@ class Session:
         """Group and kind of the definitions that were made from the manifests."""
 
     def answers(self) -> ServerAnswers:
-        def in_order(answers: list[Answer]) -> list[Answer]:
+        def in_order(answers: list[AdmissionAnswer]) -> list[AdmissionAnswer]:
             return sorted(set(answers), key=lambda answer: (answer.subject, answer.asked, answer.words))
 
         version = self.api.request("GET", "/version").json()["gitVersion"].partition("+")[0]
@@ -103,7 +103,7 @@ class Session:
         if kind in self._unserved or not self.serves(wanted):
             self._unserved.add(kind)
             if known.group in self._built_in or "." not in known.group or (known.group, known.kind) in self.defined:
-                self._refusals.append(Answer(known, f'no matches for kind "{kind[1]}" in version "{kind[0]}"'))
+                self._refusals.append(AdmissionAnswer(known, f'no matches for kind "{kind[1]}" in version "{kind[0]}"'))
             else:
                 self._unchecked[known] = "no CustomResourceDefinition in these manifests"
             return False
@@ -116,11 +116,11 @@ class Session:
                         "it depends on the cluster" if error.code not in _NO_VERDICT else f"HTTP {error.code}"
                     )
                     return False
-                self._refusals.append(Answer(known, error.evidence, asked))
+                self._refusals.append(AdmissionAnswer(known, error.evidence, asked))
                 if "strict decoding error" not in error.evidence:
                     return False
             else:
-                self._warnings += (Answer(known, warning) for warning in warnings if asked is Asked.OBJECT)
+                self._warnings += (AdmissionAnswer(known, warning) for warning in warnings if asked is Asked.OBJECT)
                 return validation == "Strict"
         return False
 

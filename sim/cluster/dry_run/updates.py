@@ -7,7 +7,7 @@ from copy import deepcopy
 from sim.cluster.api import KubernetesApi
 from sim.cluster.dry_run.admission import prepare
 from sim.cluster.dry_run.objects import check, without_addresses
-from sim.cluster.dry_run.session import Session, sendable
+from sim.cluster.dry_run.session import DryRunSession, sendable
 from sim.cluster.resources import Object
 from sim.manifests.audit.answers import Asked, ServerAnswers
 from sim.manifests.diff.updates import is_recreated
@@ -39,7 +39,7 @@ def dry_run_updates(api: KubernetesApi, old: Objects, new: Objects) -> ServerAns
     The server must be one without controllers: it gets real workloads.
     """
     changed = {known: data for known, data in new.items() if old.get(known) != data}
-    session = Session(api)
+    session = DryRunSession(api)
     prepare(
         session,
         {known: data for known, data in new.items() if known not in changed or not known.kind.endswith("Class")},
@@ -87,7 +87,7 @@ def dry_run_updates(api: KubernetesApi, old: Objects, new: Objects) -> ServerAns
     return session.answers()
 
 
-def _bind(session: Session, before: Object, after: Object) -> None:
+def _bind(session: DryRunSession, before: Object, after: Object) -> None:
     """A claim in use is bound. Whether it may grow is up to the real cluster's storage class."""
     size = at(before, "spec", "resources", "requests", "storage")
     session.set_status(before, {"phase": "Bound", "capacity": {"storage": size}})

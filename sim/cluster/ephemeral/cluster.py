@@ -12,12 +12,12 @@ from sim.cluster.api import CONFLICT, Context, KubernetesApi
 from sim.cluster.drilled import IN_NEW_NAMESPACES, Undo
 from sim.cluster.ephemeral import egress
 from sim.cluster.ephemeral.removal import HOME_ROLE, remove
-from sim.cluster.ephemeral.site import Site
+from sim.cluster.ephemeral.site import DeploySite
 from sim.cluster.permissions import permissions
 from sim.cluster.probing import own_pods
 from sim.cluster.resources import NAMESPACES, NETWORK_POLICIES, Object, Resource, uid_of
 from sim.cluster.shared import guarding, lease
-from sim.cluster.shared.cluster import Remit, SharedCluster
+from sim.cluster.shared.cluster import Authorization, SharedCluster
 from sim.cluster.shared.consent import ALLOWED, LABEL, Consent
 from sim.cluster.shared.gate import Gate
 from sim.cluster.shared.roles import rules_of
@@ -34,8 +34,8 @@ _REMOVING = (
 class EphemeralCluster(SharedCluster):
     """The workloads are sim's, and go with their namespaces. The nodes are the user's."""
 
-    def __init__(self, api: KubernetesApi, remit: Remit, hold: lease.Hold, gate: Gate) -> None:
-        super().__init__(api, remit, hold, gate)
+    def __init__(self, api: KubernetesApi, authorization: Authorization, hold: lease.Hold, gate: Gate) -> None:
+        super().__init__(api, authorization, hold, gate)
         self.capabilities = IN_NEW_NAMESPACES
 
     def create(self, resource: Resource, new: Object) -> Object:
@@ -57,7 +57,7 @@ def namespace_exists(context: str, name: str) -> BadInput:
 
 @contextmanager
 def ephemeral_cluster(
-    site: Site, namespaces: Mapping[str, Mapping[str, str]], say: Callable[[str], None]
+    site: DeploySite, namespaces: Mapping[str, Mapping[str, str]], say: Callable[[str], None]
 ) -> Iterator[EphemeralCluster]:
     """Yields the user's cluster with new namespaces.
 
@@ -97,7 +97,7 @@ def ephemeral_cluster(
         hold = lease.Hold(api, gate, replace(consent, namespaces=dict(uids)))
         hold.take(run, say)
         threading.Thread(target=hold.keep, args=(ended,), name="lease", daemon=True).start()
-        cluster = EphemeralCluster(api, Remit(consent, (), site.limits), hold, gate)
+        cluster = EphemeralCluster(api, Authorization(consent, (), site.limits), hold, gate)
         say(f"starting sim's guard in {run}")
         for policy in egress.fence_of_home(run, guarding.GUARD):
             cluster.create(NETWORK_POLICIES, policy)

@@ -17,7 +17,7 @@ from sim.cluster.resources import LEASES, NAMESPACES, PODS, VOLUMES, Object, Res
 from sim.cluster.shared import lease
 from sim.cluster.shared.consent import Consent
 from sim.cluster.shared.gate import Gate
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 from sim.errors import Refused, RigError
 from sim.support.waiting import poll
 
@@ -63,7 +63,7 @@ def remove(reading: KubernetesApi, home: Object) -> None:
             nodes=(),
             disposable=frozenset(uids),
         ),
-        Limits(),
+        RunLimits(),
     )
     api = reading.behind(gate)
     clock = SystemClock()

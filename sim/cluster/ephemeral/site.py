@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 
 
 @dataclass(frozen=True, slots=True)
-class Site:
+class DeploySite:
     """The cluster that ``--deploy`` deploys to.
 
     ``storage_class``: the one that all PVCs get; if empty, each keeps its own.
     """
 
     context: str
-    limits: Limits
+    limits: RunLimits
     storage_class: str = ""
     trusted_provisioners: tuple[str, ...] = ()

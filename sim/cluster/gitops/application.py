@@ -74,7 +74,7 @@ class _Part(BaseModel):
     model_config = ConfigDict(alias_generator=to_camel, extra="forbid", frozen=True)
 
 
-class Source(_Part):
+class ApplicationSource(_Part):
     repo_url: str = Field(alias="repoURL")
     target_revision: str = "HEAD"
     path: str = "."
@@ -92,7 +92,7 @@ class Source(_Part):
         return Path(path)
 
 
-class Destination(_Part):
+class ApplicationDestination(_Part):
     server: str = ""
     name: str = ""
     namespace: str = "default"
@@ -119,8 +119,8 @@ class Ignored(_Part):
 
 
 class Settings(_Part):
-    source: Source
-    destination: Destination
+    source: ApplicationSource
+    destination: ApplicationDestination
     project: str = "default"
     sync_policy: SyncPolicy = SyncPolicy()
     ignore_differences: Sequence[Ignored] = ()

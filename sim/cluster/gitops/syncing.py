@@ -24,7 +24,7 @@ from sim.cluster.gitops.application import (
 )
 from sim.cluster.gitops.comparing import Compared, Comparer, keeping_ignored
 from sim.cluster.inspection.health import health_of, worst
-from sim.cluster.manifests import Manifests, read_manifests
+from sim.cluster.manifests import ManifestsToApply, read_manifests
 from sim.cluster.resources import NAMESPACES, Object, name_of, namespace_of
 from sim.errors import BadInput, Refused, RigError, SimError
 
@@ -42,7 +42,7 @@ class Syncer:
         self._folder = folder
         self._applier = Applier(api, _MANAGER)
         self._comparer = Comparer(api, cache, self._applier, name)
-        self._built: tuple[tuple[str, str], Manifests | BadInput] | None = None
+        self._built: tuple[tuple[str, str], ManifestsToApply | BadInput] | None = None
 
     def reconcile(self, application: Object) -> None:
         if application["metadata"].get("deletionTimestamp"):
@@ -94,7 +94,7 @@ class Syncer:
             "conditions": [{"type": "SyncError", "message": last["message"]}] if failed else [],
         }
 
-    def _manifests(self, settings: Settings, commit: str) -> Manifests:
+    def _manifests(self, settings: Settings, commit: str) -> ManifestsToApply:
         """Built once for each commit, also when that fails."""
         key = (commit, settings.source.path)
         if self._built is None or self._built[0] != key:
@@ -106,7 +106,7 @@ class Syncer:
             raise BadInput(self._built[1].what)
         return self._built[1]
 
-    def _build(self, settings: Settings, commit: str) -> Manifests:
+    def _build(self, settings: Settings, commit: str) -> ManifestsToApply:
         self.close()
         repository.export(settings.source.repository, commit, self._folder)
         root = self._folder.resolve()

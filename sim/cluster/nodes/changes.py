@@ -15,7 +15,7 @@ _TASKS = "/run/containerd/io.containerd.runtime.v2.task/k8s.io"
 
 
 @dataclass(frozen=True, slots=True)
-class Watched:
+class WatchedDirectory:
     """A directory whose listing is kept under ``name``. ``container_id``: that of the container whose root it is."""
 
     name: str
@@ -25,7 +25,7 @@ class Watched:
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class FileChange:
     """``what`` has happened to ``path`` in the directory of that name, such as ``was deleted``, or :data:`GONE`."""
 
     name: str
@@ -33,25 +33,25 @@ class Change:
     path: str
 
 
-def record_files(nodes: NodeCopies, directories: Sequence[Watched]) -> list[Change]:
+def record_files(nodes: NodeCopies, directories: Sequence[WatchedDirectory]) -> list[FileChange]:
     """Returns those that are gone. Raises RigError."""
     return _run(nodes, "record", directories)
 
 
-def delete_added_files(nodes: NodeCopies, directories: Sequence[Watched]) -> list[Change]:
+def delete_added_files(nodes: NodeCopies, directories: Sequence[WatchedDirectory]) -> list[FileChange]:
     """Returns each node's first change that this cannot undo. Raises RigError."""
     return _run(nodes, "undo", directories)
 
 
-def _run(nodes: NodeCopies, verb: str, directories: Sequence[Watched]) -> list[Change]:
+def _run(nodes: NodeCopies, verb: str, directories: Sequence[WatchedDirectory]) -> list[FileChange]:
     script = read_script("changes.pl")
 
-    def run_on(node: str) -> list[Change]:
+    def run_on(node: str) -> list[FileChange]:
         arguments: list[str] = []
         for each in directories:
             if each.node == node:
                 arguments += each.name, each.path, f"{_TASKS}/{each.container_id}" if each.container_id else ""
         output = nodes.shell(node, 'exec perl -e "$@"', script, verb, _LISTINGS, *arguments)
-        return [Change(*line.split("\t")) for line in output.splitlines() if line.count("\t") == 2]
+        return [FileChange(*line.split("\t")) for line in output.splitlines() if line.count("\t") == 2]
 
     return list(chain.from_iterable(side_by_side(run_on, {each.node for each in directories})))

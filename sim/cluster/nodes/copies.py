@@ -49,7 +49,7 @@ class FreezeExpiredError(RigError):
 
 
 @dataclass(frozen=True, slots=True)
-class Replacement:
+class VolumeReplacement:
     """``volume`` is to become equal to ``copy``, or empty without one.
 
     ``prepared_at_s`` is for the emptyDirs of two different pods: when the init containers of each were done, if known.
@@ -143,7 +143,7 @@ class NodeCopies:
         """Lets the copies outlast a loss of power."""
         self.shell(self.nodes[0], f"sync -f {DISKS}")
 
-    def replace(self, node: str, replacements: Iterable[Replacement], kept: Iterable[str]) -> None:
+    def replace(self, node: str, replacements: Iterable[VolumeReplacement], kept: Iterable[str]) -> None:
         """The volumes may be mounted. No path in ``kept`` is deleted."""
         self.run(node, "replace", *replacing_arguments(replacements, kept))
 
@@ -189,7 +189,7 @@ def _engine_errors(node: str) -> Iterator[None]:
         raise RigError(f"{node} did not answer.", evidence=engine_message(error), next_step="sim doctor") from error
 
 
-def replacing_arguments(replacements: Iterable[Replacement], kept: Iterable[str]) -> list[str]:
+def replacing_arguments(replacements: Iterable[VolumeReplacement], kept: Iterable[str]) -> list[str]:
     with_parents = {str(each) for path in map(PurePosixPath, kept) for each in (path, *path.parents)}
     return ["\n".join(with_parents), *chain.from_iterable(each.arguments() for each in replacements)]
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from itertools import chain
 
 from sim.cluster.nodes.configuration import IMAGES
-from sim.cluster.nodes.copies import NodeCopies, Replacement, RuntimeContainer, replacing_arguments, side_by_side
+from sim.cluster.nodes.copies import NodeCopies, RuntimeContainer, VolumeReplacement, replacing_arguments, side_by_side
 from sim.cluster.nodes.scripts import installed_scripts
 
 STOPPED = f"{IMAGES}/stopped"
@@ -68,7 +68,7 @@ class NodeRestarts:
         """Each new container gets its files until :meth:`mark_ready`. It cancels :meth:`replace_later`."""
         self._on_any_node("hand_over", *chain(*((each.key, each.directory, each.probes) for each in handovers)))
 
-    def replace_later(self, pod_uid: str, replacements: Sequence[Replacement], kept: Iterable[str]) -> None:
+    def replace_later(self, pod_uid: str, replacements: Sequence[VolumeReplacement], kept: Iterable[str]) -> None:
         """Replaces a pod's emptyDirs once its init containers are done, before a container gets its files."""
         self._on_any_node("replace_later", pod_uid, *replacing_arguments(replacements, kept))
 

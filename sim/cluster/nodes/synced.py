@@ -28,7 +28,7 @@ _RUNTIME = "/usr/local/bin/guarded-runtime"
 
 
 @dataclass(frozen=True, slots=True)
-class Destination:
+class SyncDestination:
     """A folder in one container of the pods of an ``owner``, such as ``Deployment/web``."""
 
     namespace: str
@@ -51,7 +51,7 @@ class SyncedFiles:
         self._nodes.shell(self._nodes.nodes[0], write, _SCRIPT, script)
         self._on_each_node(write, _RUNTIME, runtime)
 
-    def copy(self, layers: Mapping[Destination, Mapping[Path, Path]]) -> None:
+    def copy(self, layers: Mapping[SyncDestination, Mapping[Path, Path]]) -> None:
         """Copies each file to its name below the destination, or deletes that if the file is gone."""
         layer = str(time.time_ns())
         with tempfile.TemporaryFile() as packed:
@@ -80,7 +80,7 @@ class SyncedFiles:
         stored = list_files(self._nodes, node, [home])
         copied: dict[tuple[str, str], dict[str, list[str]]] = {}
         for rule in (file for file in stored if _RULE.fullmatch(file.name)):
-            destination = Destination(*self._nodes.shell(node, 'cat -- "$1"', rule.path).split("\0"))
+            destination = SyncDestination(*self._nodes.shell(node, 'cat -- "$1"', rule.path).split("\0"))
             paths = copied.setdefault((destination.namespace, destination.container), {})
             for file in stored:
                 if (found := _COPY.fullmatch(file.name)) and rule.name == f"{found['folder']}/rule":

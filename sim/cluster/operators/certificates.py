@@ -11,7 +11,7 @@ from sim.cluster.controller import Controller
 from sim.cluster.operators import secret_store
 from sim.cluster.operators.kinds import CERTIFICATES
 from sim.cluster.operators.objects import secret, secret_values
-from sim.cluster.operators.reconciling import Outcome, Reconciler
+from sim.cluster.operators.reconciling import Reconciled, Reconciler
 from sim.cluster.resources import SECRETS, Object, namespace_of
 from sim.errors import BadInput
 from sim.support.quantities import parse_duration_s
@@ -31,7 +31,7 @@ def certificates_controller(context: AgentContext) -> Controller:
     reconciler = Reconciler(context.api, context.cache)
     secrets = context.cache.store(SECRETS)
 
-    def outcome_of(certificate: Object) -> Outcome:
+    def outcome_of(certificate: Object) -> Reconciled:
         key = namespace_of(certificate), certificate["spec"]["secretName"]
         # The cache may not have the Secret yet that was written a moment ago.
         present = secrets.get(*key) or context.api.get(SECRETS, *key)
@@ -41,7 +41,7 @@ def certificates_controller(context: AgentContext) -> Controller:
             values = issue(names, _authority(context.api), valid)
         wanted = secret(key[1], values, kind=_TYPE)
         wanted["metadata"]["annotations"] = {_NAMES: ",".join(names)}
-        return Outcome([wanted], ready=True, message=f"Signed by the cluster's own CA, {AUTHORITY} in the Secret")
+        return Reconciled([wanted], ready=True, message=f"Signed by the cluster's own CA, {AUTHORITY} in the Secret")
 
     stores = [context.cache.store(CERTIFICATES), secrets]
     return Controller(

@@ -16,7 +16,7 @@ from sim.cluster.controller import Controller
 from sim.cluster.operators import secret_store
 from sim.cluster.operators.kinds import EXTERNAL_SECRETS, STAND_IN
 from sim.cluster.operators.objects import secret, secret_values
-from sim.cluster.operators.reconciling import Outcome, Reconciler
+from sim.cluster.operators.reconciling import Reconciled, Reconciler
 from sim.cluster.resources import SECRETS, Object, Resource, name_of, namespace_of
 from sim.errors import BadInput, Refused
 
@@ -46,8 +46,8 @@ def external_secrets_controller(context: AgentContext) -> Controller:
             properties.setdefault(key, set()).add(name)
         return {key: read(key, names) for key, names in properties.items()}
 
-    def outcome_of(external: Object) -> Outcome:
-        return Outcome([target_secret(external, entries_of(external))], ready=True, message="The Secret is synced")
+    def outcome_of(external: Object) -> Reconciled:
+        return Reconciled([target_secret(external, entries_of(external))], ready=True, message="The Secret is synced")
 
     def reconcile() -> None:
         reconciler.reconcile(EXTERNAL_SECRETS, outcome_of)

@@ -20,7 +20,7 @@ from sim.cluster.operators.objects import (
     secret,
     secret_values,
 )
-from sim.cluster.operators.reconciling import Outcome, Reconciler
+from sim.cluster.operators.reconciling import Reconciled, Reconciler
 from sim.cluster.operators.scrape_configuration import CONFIGURATION, FOLDER, RULES, Monitored, prometheus_files
 from sim.cluster.resources import ENDPOINT_SLICES, SECRETS, SERVICES, STATEFUL_SETS, Object, name_of, namespace_of
 from sim.errors import BadInput
@@ -37,13 +37,13 @@ def monitoring_controller(context: AgentContext) -> Controller:
     store = context.cache.store
     sources = (SERVICE_MONITORS, PROBES, PROMETHEUS_RULES, SERVICES, ENDPOINT_SLICES)
 
-    def outcome(server: Object, objects: list[Object]) -> Outcome:
+    def outcome(server: Object, objects: list[Object]) -> Reconciled:
         return server_outcome(server, objects, store(STATEFUL_SETS).get(namespace_of(server), name_of(objects[-1])))
 
-    def prometheus(server: Object) -> Outcome:
+    def prometheus(server: Object) -> Reconciled:
         return outcome(server, prometheus_objects(server, Monitored(*(store(source).objects() for source in sources))))
 
-    def alertmanager(server: Object) -> Outcome:
+    def alertmanager(server: Object) -> Reconciled:
         files = secret_values(store(SECRETS).get(namespace_of(server), _alertmanager_secret(server)))
         return outcome(server, alertmanager_objects(server, files))
 
@@ -56,11 +56,11 @@ def monitoring_controller(context: AgentContext) -> Controller:
     return Controller("monitoring", reconcile, [store(resource) for resource in watched], gather_s=2.0)
 
 
-def server_outcome(server: Object, objects: list[Object], stateful_set: Object | None) -> Outcome:
+def server_outcome(server: Object, objects: list[Object], stateful_set: Object | None) -> Reconciled:
     """Returns a server's state, with the conditions of the real operator, which has no ``Ready``."""
     ready = ready_replicas(stateful_set)
     replicas = server["spec"]["replicas"]
-    return Outcome(
+    return Reconciled(
         objects,
         ready=ready >= replicas,
         message=f"{ready} of {replicas} pods are ready",

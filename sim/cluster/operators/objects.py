@@ -18,7 +18,7 @@ _SERVICE_NAME = "kubernetes.io/service-name"
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class Backend:
+class PodBackend:
     """One port of one pod behind a Service."""
 
     address: str
@@ -69,7 +69,7 @@ def port_name(service: Object, port: str | int) -> str | None:
     return next(named, None)
 
 
-def backends(slices: Iterable[Object], namespace: str, service: str, port: str | None) -> list[Backend]:
+def backends(slices: Iterable[Object], namespace: str, service: str, port: str | None) -> list[PodBackend]:
     """The pods behind the Service's port of that name, ready or not, without those that are terminating."""
     return sorted(
         found
@@ -80,11 +80,11 @@ def backends(slices: Iterable[Object], namespace: str, service: str, port: str |
     )
 
 
-def _backends_of(endpoint_slice: Object, port: str | None) -> Iterator[Backend]:
+def _backends_of(endpoint_slice: Object, port: str | None) -> Iterator[PodBackend]:
     numbers = [declared["port"] for declared in endpoint_slice.get("ports") or () if declared.get("name", "") == port]
     for endpoint in endpoint_slice.get("endpoints") or ():
         conditions = endpoint.get("conditions", {})
         pod = endpoint.get("targetRef", {}).get("name", "")
         if not conditions.get("terminating"):
             for number in numbers:
-                yield Backend(endpoint["addresses"][0], number, pod, conditions.get("ready", True))
+                yield PodBackend(endpoint["addresses"][0], number, pod, conditions.get("ready", True))

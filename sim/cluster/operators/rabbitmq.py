@@ -25,7 +25,7 @@ from sim.cluster.operators.rabbitmq_objects import (
     pod_names,
     rabbitmq_objects,
 )
-from sim.cluster.operators.reconciling import Outcome, Reconciler
+from sim.cluster.operators.reconciling import Reconciled, Reconciler
 from sim.cluster.resources import CONFIG_MAPS, PODS, SECRETS, SERVICES, STATEFUL_SETS, Object, name_of, namespace_of
 from sim.cluster.streams import execute
 from sim.errors import Refused
@@ -59,7 +59,7 @@ class _Operator:
         self._grown: set[tuple[str, int]] = set()
         """The status says the same, but reaches the cache later."""
 
-    def outcome_of(self, cluster: Object) -> Outcome:
+    def outcome_of(self, cluster: Object) -> Reconciled:
         replicas = cluster["spec"]["replicas"]
         store = self._context.cache.store(PODS)
         (cookie,) = self._generated(cluster, cookie_name(cluster), COOKIE)
@@ -74,11 +74,11 @@ class _Operator:
             if not grown:
                 self._replace_hung(waiting)
                 message += _NEVER_READY if fails_startup_probe(cluster) else ""
-            return Outcome(objects, ready=False, message=message)
+            return Reconciled(objects, ready=False, message=message)
         if not grown and replicas > 1:
             self._grow(cluster, pods)
             self._grown.add(key)
-        return Outcome(objects, ready=True, message=message, status={GROWN: replicas})
+        return Reconciled(objects, ready=True, message=message, status={GROWN: replicas})
 
     def _generated(self, cluster: Object, secret: str, *names: str) -> list[str]:
         """These values of one of the cluster's Secrets, or new ones."""

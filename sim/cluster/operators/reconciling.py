@@ -41,7 +41,7 @@ _INVALID = frozenset({"400", "422"})
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class Reconciled:
     """What a custom resource leads to: its objects, and whether it is ready and why. ``status``: further fields."""
 
     objects: Sequence[Object]
@@ -91,7 +91,7 @@ class Reconciler:
                 with suppress(Refused):  # it has ended meanwhile
                     self._api.patch(PODS, namespace, name_of(pod), {"metadata": {"annotations": {REFRESHED: version}}})
 
-    def reconcile(self, resource: Resource, outcome_of: Callable[[Object], Outcome]) -> None:
+    def reconcile(self, resource: Resource, outcome_of: Callable[[Object], Reconciled]) -> None:
         """Applies the outcome for each object of that kind.
 
         One that is wrong says so in its status, and holds up no other. ``outcome_of`` raises BadInput for what it
@@ -106,15 +106,15 @@ class Reconciler:
                 for wanted in outcome.objects:
                     self.apply(with_owner(wanted, resource, owner))
             except BadInput as error:
-                outcome = Outcome((), ready=False, message=error.what)
+                outcome = Reconciled((), ready=False, message=error.what)
             except Refused as error:
                 refusal = refusal if error.code in _INVALID else error
-                outcome = Outcome((), ready=False, message=error.evidence)
+                outcome = Reconciled((), ready=False, message=error.evidence)
             self._report(resource, owner, outcome)
         if refusal is not None:
             raise refusal
 
-    def _report(self, resource: Resource, owner: Object, outcome: Outcome) -> None:
+    def _report(self, resource: Resource, owner: Object, outcome: Reconciled) -> None:
         status = status_of(resource, owner, outcome, datetime.now(UTC))
         present = owner.get("status", {})
         if present | status != present:
@@ -139,7 +139,7 @@ def with_owner(wanted: Object, resource: Resource, owner: Object) -> Object:
     return {**wanted, "metadata": wanted["metadata"] | added}
 
 
-def status_of(resource: Resource, owner: Object, outcome: Outcome, now: datetime) -> Object:
+def status_of(resource: Resource, owner: Object, outcome: Reconciled, now: datetime) -> Object:
     ignored = ignored_fields(resource, owner)
     note = f"; it ignores {', '.join(ignored)}" if ignored else ""
     since = {

@@ -12,7 +12,7 @@ from sim.cluster.builders import container_security, kubernetes_object, pod_secu
 from sim.cluster.controller import Controller
 from sim.cluster.operators.kinds import CUSTOM_KINDS, INGRESS_ROUTES, MIDDLEWARES, STAND_IN, TLS_OPTIONS
 from sim.cluster.operators.objects import documented_image, ready_replicas, secret
-from sim.cluster.operators.reconciling import Outcome, Reconciler
+from sim.cluster.operators.reconciling import Reconciled, Reconciler
 from sim.cluster.operators.traefik_routes import Routing, dynamic_configuration, problem_of
 from sim.cluster.resources import DEPLOYMENTS, ENDPOINT_SLICES, NAMESPACES, SECRETS, SERVICES, Object
 from sim.servers.traefik.entry_points import HTTP_PORT, KIND, PING_PATH, PLAIN, SECURE
@@ -67,9 +67,9 @@ def traefik_controller(context: AgentContext, topology: Topology) -> Controller:
             reconciler.apply(wanted)
         waiting = None if ready_replicas(deployment) else f"No pod of {namespace}/{name} is ready."
 
-        def outcome_of(route: Object) -> Outcome:
+        def outcome_of(route: Object) -> Reconciled:
             problem = problem_of(route, routing) or waiting
-            return Outcome((), ready=problem is None, message=problem or f"In the routes of {namespace}/{name}")
+            return Reconciled((), ready=problem is None, message=problem or f"In the routes of {namespace}/{name}")
 
         reconciler.reconcile(INGRESS_ROUTES, outcome_of)
 

@@ -8,7 +8,7 @@ from copy import deepcopy
 
 from sim.cluster.applying import Applier
 from sim.cluster.dry_run.objects import without_addresses
-from sim.cluster.dry_run.session import MANAGER, Session
+from sim.cluster.dry_run.session import MANAGER, DryRunSession
 from sim.cluster.resources import NODES, PODS, Object, name_of, namespace_of, uid_of
 from sim.errors import Refused
 from sim.manifests.target.model import Target, workload_of
@@ -31,7 +31,7 @@ VOLUME: Object = {
 class Loader:
     """``stored`` has the objects as the server has completed them, and ``unloaded`` its words for the others."""
 
-    def __init__(self, session: Session) -> None:
+    def __init__(self, session: DryRunSession) -> None:
         self._session = session
         self._applier = Applier(session.api, MANAGER)
         self.stored: dict[ObjectId, Object] = {}

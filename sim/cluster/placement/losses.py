@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import product
 
-from sim.cluster.dry_run.session import Session
+from sim.cluster.dry_run.session import DryRunSession
 from sim.cluster.placement.pools import Pools
 from sim.cluster.placement.settling import Settling
 from sim.cluster.resources import (
@@ -23,7 +23,7 @@ from sim.cluster.resources import (
     namespace_of,
 )
 from sim.manifests.read.values import amount
-from sim.manifests.target.model import ZONE, Answer, Placement, Question, workload_of
+from sim.manifests.target.model import ZONE, Placement, SchedulerAnswer, SchedulerQuestion, workload_of
 from sim.manifests.target.stripping import stripped
 from sim.support.object_id import ObjectId
 from sim.support.plain import at
@@ -35,7 +35,7 @@ _STAYS = frozenset({"DaemonSet", "Node", "Pod"})
 
 
 class Losses:
-    def __init__(self, session: Session, settling: Settling, pools: Pools, at_rest: Placement) -> None:
+    def __init__(self, session: DryRunSession, settling: Settling, pools: Pools, at_rest: Placement) -> None:
         self._session = session
         self._api = session.api
         self._settling = settling
@@ -44,7 +44,7 @@ class Losses:
         self._lost: Sequence[Object] = ()
         self._pods = {_key(pod): pod for pod in at_rest.pods if workload_of(pod).kind != "DaemonSet"}
 
-    def answers(self) -> Iterator[Answer]:
+    def answers(self) -> Iterator[SchedulerAnswer]:
         """Loses the largest of the nodes that have pods of the deployment, and then each zone that has some."""
         own = Counter(_node_of(pod) for pod in self._pods.values() if workload_of(pod) in self._settling.own)
         used = [node for node in self._nodes if name_of(node) in own]
@@ -52,10 +52,12 @@ class Losses:
             return
         self._remove_controllers()
         largest = max(used, key=lambda node: (_size(node), own[name_of(node)]))
-        yield self._lose(Question.NODE_LOSS, name_of(largest), [largest])
+        yield self._lose(SchedulerQuestion.NODE_LOSS, name_of(largest), [largest])
         if len(set(map(_zone_of, self._nodes)) - {""}) > 1 or self._pools.groups_with_room(_zone_of(largest)):
             for zone in sorted(set(map(_zone_of, used)) - {""}):
-                yield self._lose(Question.ZONE_LOSS, zone, [node for node in self._nodes if _zone_of(node) == zone])
+                yield self._lose(
+                    SchedulerQuestion.ZONE_LOSS, zone, [node for node in self._nodes if _zone_of(node) == zone]
+                )
 
     def _remove_controllers(self) -> None:
         """They would undo what puts the pods back. Their pods stay, because no garbage collector runs."""
@@ -64,7 +66,7 @@ class Losses:
                 self._api.request("DELETE", resource.path(namespace))
             self._settling.settle(is_final=False)
 
-    def _lose(self, question: Question, lost: str, nodes: Sequence[Object]) -> Answer:
+    def _lose(self, question: SchedulerQuestion, lost: str, nodes: Sequence[Object]) -> SchedulerAnswer:
         """The Node objects stay, as in an outage, so a topology spread constraint still counts their zone."""
         self._restore()
         names = set(map(name_of, nodes))
@@ -77,12 +79,14 @@ class Losses:
         for pods in (others, own):  # in a real outage, the others may win the race for the room that is left
             self._settling.settle(is_final=False)
             self._session.for_each(pods, lambda pod: self._create(_replacement(pod)))
-        answer = self._pools.answer(question, self._pools.settle(lost if question is Question.ZONE_LOSS else None))
+        answer = self._pools.answer(
+            question, self._pools.settle(lost if question is SchedulerQuestion.ZONE_LOSS else None)
+        )
         pending = [workload_of(pod) for pod in self._settling.pods() if not _node_of(pod)]
         others_pending = sum(known not in self._settling.own and known.kind not in _STAYS for known in pending)
         return replace(
             answer,
-            lost=f"zone {lost}" if question is Question.ZONE_LOSS else f"node {lost}",
+            lost=f"zone {lost}" if question is SchedulerQuestion.ZONE_LOSS else f"node {lost}",
             others_pending=others_pending,
         )
 

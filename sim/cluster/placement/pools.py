@@ -10,7 +10,7 @@ from sim.cluster.api import KubernetesApi
 from sim.cluster.placement.loading import Loader
 from sim.cluster.placement.settling import Settling
 from sim.cluster.resources import NODES, PODS, Object, name_of, namespace_of
-from sim.manifests.target.model import ZONE, Answer, Question, Shortfall, workload_of
+from sim.manifests.target.model import ZONE, SchedulerAnswer, SchedulerQuestion, Shortfall, workload_of
 from sim.support.settings.target_settings import NodePool
 
 _LABELS = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"}
@@ -47,10 +47,12 @@ class Pools:
         ]
         return sorted(groups, key=lambda group: (group[0], sizes[group]))
 
-    def answer(self, question: Question, shortfalls: Sequence[Shortfall]) -> Answer:
+    def answer(self, question: SchedulerQuestion, shortfalls: Sequence[Shortfall]) -> SchedulerAnswer:
         """Says what has happened since the last answer."""
         preempted, self._settling.preempted = self._settling.preempted, []
-        return Answer(question=question, shortfalls=shortfalls, preempted=preempted, added_nodes=len(self.added))
+        return SchedulerAnswer(
+            question=question, shortfalls=shortfalls, preempted=preempted, added_nodes=len(self.added)
+        )
 
     def settle(self, lost_zone: str | None = None) -> list[Shortfall]:
         """Adds nodes for as long as pods are unschedulable and a new node takes one. Returns what is missing then."""

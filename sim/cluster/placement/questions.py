@@ -11,7 +11,7 @@ from sim.clock import SystemClock
 from sim.cluster.cache import Cache
 from sim.cluster.control_plane.programs import CONTROLLER_MANAGER, SCHEDULER
 from sim.cluster.dry_run.server import bare_control_plane
-from sim.cluster.dry_run.session import Session
+from sim.cluster.dry_run.session import DryRunSession
 from sim.cluster.placement.loading import Loader
 from sim.cluster.placement.losses import Losses
 from sim.cluster.placement.pools import Pools
@@ -22,7 +22,7 @@ from sim.engine.connection import connect
 from sim.manifests.diff.updates import is_recreated
 from sim.manifests.pods import may_lead_to_pods
 from sim.manifests.read.autoscalers import SCALED_OBJECT
-from sim.manifests.target.model import Answer, Placement, Question, Target, hpa_bounds
+from sim.manifests.target.model import Placement, SchedulerAnswer, SchedulerQuestion, Target, hpa_bounds
 from sim.manifests.target.stripping import is_needed, stripped
 from sim.manifests.workloads import WORKLOADS
 from sim.support.object_id import ObjectId
@@ -47,7 +47,7 @@ def place(target: Target, objects: Mapping[ObjectId, Object], say: Callable[[str
     target = replace(target, objects={known: data for known, data in target.objects.items() if known not in recreated})
     with ExitStack() as stack:
         api, plane = stack.enter_context(bare_control_plane(connect(), say, _CONTROLLERS))
-        session, clock, stopping = Session(api), SystemClock(), threading.Event()
+        session, clock, stopping = DryRunSession(api), SystemClock(), threading.Event()
         stack.callback(stopping.set)
         say(f"loading {target.name} into a control plane without kubelets")
         loader = Loader(session)
@@ -79,19 +79,19 @@ def _ask_about_release(release: Release, pools: Pools) -> bool:
     missing = pools.settle()
     placement.nodes = release.session.api.items(NODES)
     placement.pods = release.settling.pods()
-    placement.answers.append(pools.answer(Question.AT_REST, [*missing, *release.start_single_pods(pools)]))
+    placement.answers.append(pools.answer(SchedulerQuestion.AT_REST, [*missing, *release.start_single_pods(pools)]))
     if missing:
         return False
     if stalled and not pools.added and not pools.groups_with_room():
-        placement.answers.append(Answer(question=Question.ROLLOUT, shortfalls=stalled))
+        placement.answers.append(SchedulerAnswer(question=SchedulerQuestion.ROLLOUT, shortfalls=stalled))
     else:
         release.restart()
-        placement.answers.append(rollout := pools.answer(Question.ROLLOUT, pools.settle()))
+        placement.answers.append(rollout := pools.answer(SchedulerQuestion.ROLLOUT, pools.settle()))
         release.recreate(rollout.shortfalls)
         release.settling.settle(is_final=False)
     pools.remove_unused(placement.nodes)
     if release.scale_to_maxima():
-        placement.answers.append(pools.answer(Question.HPA_MAXIMA, pools.settle()))
+        placement.answers.append(pools.answer(SchedulerQuestion.HPA_MAXIMA, pools.settle()))
     return True
 
 

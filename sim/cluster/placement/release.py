@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from sim.clock import Clock
 from sim.cluster.api import FORBIDDEN
 from sim.cluster.dry_run.objects import admissible, made_by
-from sim.cluster.dry_run.session import Session
+from sim.cluster.dry_run.session import DryRunSession
 from sim.cluster.placement.loading import CLASSES, LIMITS, Loader
 from sim.cluster.placement.pools import Pools
 from sim.cluster.placement.settling import Settling
@@ -32,7 +32,7 @@ class Release:
 
     new: Mapping[ObjectId, Object]
     bounds: Mapping[ObjectId, tuple[int, int]]
-    session: Session
+    session: DryRunSession
     loader: Loader
     settling: Settling
     placement: Placement

@@ -12,7 +12,7 @@ from contextlib import suppress
 from sim.clock import Clock
 from sim.cluster.cache import Store
 from sim.cluster.dry_run.objects import made_by
-from sim.cluster.dry_run.session import Session
+from sim.cluster.dry_run.session import DryRunSession
 from sim.cluster.inspection.readiness import has_condition
 from sim.cluster.placement.loading import BOUND, OWN_NAMESPACE, VOLUME
 from sim.cluster.resources import (
@@ -59,7 +59,7 @@ _CANARY = {
 class Settling:
     """``own`` are the workloads in question, and ``preempted`` has the workload of each pod that was preempted."""
 
-    def __init__(self, session: Session, pods: Store, own: Collection[ObjectId], clock: Clock) -> None:
+    def __init__(self, session: DryRunSession, pods: Store, own: Collection[ObjectId], clock: Clock) -> None:
         self._session = session
         self._api = session.api
         self._pods = pods

@@ -27,7 +27,7 @@ class Endpoint:
 
 
 @dataclass(frozen=True, slots=True)
-class ServicePort:
+class PortEndpoints:
     """One port of a Service, with its endpoints. ``sticky``: ``sessionAffinity: ClientIP``."""
 
     service: ServiceKey
@@ -71,7 +71,7 @@ def is_ready(endpoint: Object) -> bool:
     return (endpoint.get("conditions") or {}).get("ready") is not False
 
 
-def service_ports(services: Iterable[Object], slices: Iterable[Object], subnet: str) -> tuple[ServicePort, ...]:
+def service_ports(services: Iterable[Object], slices: Iterable[Object], subnet: str) -> tuple[PortEndpoints, ...]:
     """The ports of all Services that have an address.
 
     A slice written by hand can name any address. Those that are no pod addresses of ``subnet`` are left out, so that
@@ -91,7 +91,7 @@ def service_ports(services: Iterable[Object], slices: Iterable[Object], subnet: 
                 found for endpoint_slice in of_service.get(key, ()) for found in _endpoints(endpoint_slice, port)
             }
             ports.append(
-                ServicePort(
+                PortEndpoints(
                     key,
                     port["protocol"],
                     port["port"],

@@ -52,7 +52,7 @@ def restricted_context(user: int = NOBODY, group: int = NOBODY) -> Object:
     }
 
 
-class Session:
+class ExecSession:
     """Lines to and from a program in a pod. ``resolv_conf`` is the pod's. Raises OSError, as a pipe would."""
 
     def __init__(self, channels: streams.Channels) -> None:
@@ -86,7 +86,7 @@ class Session:
 
 def run_in_pod(
     api: KubernetesApi, pod: Object, image: str, modules: Sequence[str], settings: Object | None = None
-) -> Session:
+) -> ExecSession:
     """Runs ``main()`` of the last of ``modules``; each may import those before it. Raises SimError."""
     name = f"sim-{secrets.token_hex(4)}"
     container = {"name": name, "image": image, "command": [*PYTHON, _LOADER], "stdin": True, "stdinOnce": True}
@@ -113,7 +113,7 @@ def run_in_pod(
             evidence=json.dumps(state)[:400],
             next_step=f"--probe-image with an image that the nodes can pull and that has Python, in place of {image}",
         )
-    session = Session(streams.attach(api, pod, name))
+    session = ExecSession(streams.attach(api, pod, name))
     packages = {module.rsplit(".", cut)[0] for module in modules for cut in range(1, module.count(".") + 1)}
     sources = [*((package, "") for package in sorted(packages)), *((module, source_of(module)) for module in modules)]
     try:

@@ -36,7 +36,7 @@ class HttpClient:
 
 
 @dataclass(frozen=True, slots=True)
-class HttpAnswer:
+class RequestOutcome:
     """The outcome of one request.
 
     ``client`` and ``request`` are indexes. ``failure``: refused, cut, timeout, unreachable or not HTTP.
@@ -56,7 +56,7 @@ class HttpAnswer:
 
 def answers_of(
     relay: Relay, clients: Sequence[HttpClient], clock: Clock, stop: threading.Event
-) -> Iterator[HttpAnswer]:
+) -> Iterator[RequestOutcome]:
     """Yields the answers as they come, with times on ``clock``, until all are sent or ``stop``.
 
     Raises RigError when the relay fails.
@@ -66,13 +66,15 @@ def answers_of(
         line.sendall(b"get\n" + json.dumps(list(map(asdict, clients))).encode() + b"\n")
         for report in map(json.loads, reports):
             ahead_s = min(ahead_s, clock.now_s() - report["now_s"])  # the quickest report compares the clocks best
-            yield from (HttpAnswer(**answer | {"sent_s": answer["sent_s"] + ahead_s}) for answer in report["answers"])
+            yield from (
+                RequestOutcome(**answer | {"sent_s": answer["sent_s"] + ahead_s}) for answer in report["answers"]
+            )
             if report["done"] or stop.is_set():
                 return
     raise RigError("sim's relay has stopped sending requests.", next_step="run it again")
 
 
-def all_answers(relay: Relay, clients: Sequence[HttpClient], clock: Clock) -> list[HttpAnswer]:
+def all_answers(relay: Relay, clients: Sequence[HttpClient], clock: Clock) -> list[RequestOutcome]:
     """Sends all requests, and returns their answers. Raises RigError."""
     for _ in range(_ATTEMPTS - 1 if clients else 0):
         with suppress(RigError):

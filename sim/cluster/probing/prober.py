@@ -8,11 +8,11 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 from sim.cluster.api import KubernetesApi
-from sim.cluster.probing.containers import Session, run_in_pod
+from sim.cluster.probing.containers import ExecSession, run_in_pod
 from sim.cluster.resources import Object, name_of, namespace_of
 from sim.errors import RigError, SimError
 from sim.stacks.network.prober import Prober
-from sim.stacks.probing.model import NODE, Answer, Question, Reach
+from sim.stacks.probing.model import NODE, ProbeAnswer, ProbeQuestion, Reach
 
 _PARTS = ("outcomes", "namespaces", "source_ports", "listeners", "neighbours", "names", "flows", "edges", "__main__")
 _MODULES = tuple(f"sim.services.prober.{part}" for part in _PARTS)
@@ -26,17 +26,17 @@ def full_name(pod: Object) -> str:
 class PodProber:
     """Pods are named ``namespace/name``. A prober that is dead, or never started, is a result and not an error."""
 
-    def __init__(self, sessions: Mapping[str, Session | SimError], addresses: Mapping[str, str]) -> None:
+    def __init__(self, sessions: Mapping[str, ExecSession | SimError], addresses: Mapping[str, str]) -> None:
         self._sessions = sessions
         self._addresses = addresses
 
-    def probe(self, questions: Sequence[Question], timeout_s: float) -> tuple[Answer, ...]:
+    def probe(self, questions: Sequence[ProbeQuestion], timeout_s: float) -> tuple[ProbeAnswer, ...]:
         """The answers are in order. A target is one of the pods, or an address."""
-        by_source: dict[str, list[Question]] = {}
+        by_source: dict[str, list[ProbeQuestion]] = {}
         for question in questions:
             by_source.setdefault(question.edge.source, []).append(question)
 
-        def from_pod(source: str) -> dict[Question, Answer]:
+        def from_pod(source: str) -> dict[ProbeQuestion, ProbeAnswer]:
             asked = by_source[source]
             edges = []
             for question in asked:
@@ -53,12 +53,12 @@ class PodProber:
             }
         return tuple(answers[question] for question in questions)
 
-    def resolve(self, pod: str, name: str, timeout_s: float) -> Answer:
+    def resolve(self, pod: str, name: str, timeout_s: float) -> ProbeAnswer:
         """Ask the pod's DNS server for a fully qualified name; the addresses are the evidence."""
         session = self._sessions[pod]
         named = (
             re.search(r"^nameserver\s+(\S+)", session.resolv_conf, re.MULTILINE)
-            if isinstance(session, Session)
+            if isinstance(session, ExecSession)
             else None
         )
         server = named[1] if named else "127.0.0.1"
@@ -67,19 +67,22 @@ class PodProber:
     def search_domains(self, pod: str) -> list[str]:
         """Returns the search domains of the pod's ``resolv.conf``; none if its prober did not start."""
         session = self._sessions[pod]
-        lines = re.findall(r"^search\s+(.*)", session.resolv_conf, re.MULTILINE) if isinstance(session, Session) else []
+        lines = (
+            re.findall(r"^search\s+(.*)", session.resolv_conf, re.MULTILINE) if isinstance(session, ExecSession) else []
+        )
         return [domain.removesuffix(".") for line in lines[-1:] for domain in line.split()]
 
-    def _ask(self, pod: str, operation: str, count: int, **request: object) -> list[Answer]:
+    def _ask(self, pod: str, operation: str, count: int, **request: object) -> list[ProbeAnswer]:
         session = self._sessions[pod]
         if isinstance(session, SimError):
-            return [Answer(Reach.PROBER_FAILED, 0.0, str(session))] * count
+            return [ProbeAnswer(Reach.PROBER_FAILED, 0.0, str(session))] * count
         try:
             return [
-                Answer(Reach(reach), *rest) for reach, *rest in Prober(session).ask(operation, **request)["answers"]
+                ProbeAnswer(Reach(reach), *rest)
+                for reach, *rest in Prober(session).ask(operation, **request)["answers"]
             ]
         except RigError as error:
-            return [Answer(Reach.PROBER_FAILED, 0.0, str(error))] * count
+            return [ProbeAnswer(Reach.PROBER_FAILED, 0.0, str(error))] * count
 
 
 @contextmanager
@@ -87,7 +90,7 @@ def probing_from(
     api: KubernetesApi, pods: Sequence[Object], image: str, *, also_to: Sequence[Object] = ()
 ) -> Iterator[PodProber]:
     """Starts a prober in each pod. Raises the error of the first pod if no prober starts at all."""
-    sessions: dict[str, Session | SimError] = {}
+    sessions: dict[str, ExecSession | SimError] = {}
 
     def start(pod: Object) -> None:
         try:
@@ -105,5 +108,5 @@ def probing_from(
     finally:
         pool.shutdown(wait=False, cancel_futures=True)
         for session in list(sessions.values()):
-            if isinstance(session, Session):
+            if isinstance(session, ExecSession):
                 session.close()

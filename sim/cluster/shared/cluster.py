@@ -18,7 +18,7 @@ from sim.cluster.resources import NAMESPACES, NETWORK_POLICIES, Object, Resource
 from sim.cluster.shared import guarding, lease, roles
 from sim.cluster.shared.consent import Consent
 from sim.cluster.shared.gate import Gate
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 from sim.engine.host_facts import HostLoad
 from sim.errors import RigError
 from sim.servers.endpoint import Endpoint
@@ -29,28 +29,28 @@ _UID_RANGE = "openshift.io/sa.scc.uid-range"
 
 
 @dataclass(frozen=True, slots=True)
-class Remit:
+class Authorization:
     """What is to be done, where, and within which limits."""
 
     consent: Consent
     activities: Collection[Work]
-    limits: Limits
+    limits: RunLimits
 
     def does(self, activity: Work) -> bool:
         return activity in self.activities and activity not in self.consent.left_out
 
 
 class SharedCluster:
-    def __init__(self, api: KubernetesApi, remit: Remit, hold: lease.Hold, gate: Gate) -> None:
+    def __init__(self, api: KubernetesApi, authorization: Authorization, hold: lease.Hold, gate: Gate) -> None:
         self.api = api
         self.gate = gate
         self.capabilities = ON_EXISTING_WORKLOADS
         self.kept: KeptCluster | None = None
-        self.namespaces: Sequence[str] = tuple(remit.consent.namespaces)
-        self.home = remit.consent.home
-        self.probe_image = remit.limits.probe_image
-        self.left_out: Mapping[Work, str] = remit.consent.left_out
-        self._remit = remit
+        self.namespaces: Sequence[str] = tuple(authorization.consent.namespaces)
+        self.home = authorization.consent.home
+        self.probe_image = authorization.limits.probe_image
+        self.left_out: Mapping[Work, str] = authorization.consent.left_out
+        self._authorization = authorization
         self.hold = hold
 
     def create(self, resource: Resource, new: Object) -> Object:
@@ -63,7 +63,7 @@ class SharedCluster:
         """
         found = self.api.get(NAMESPACES, "", namespace) or {"metadata": {}}
         allotted = re.match(r"\d+", (found["metadata"].get("annotations") or {}).get(_UID_RANGE, ""))
-        return self._remit.limits.probe_user or (int(allotted[0]) if allotted else None)
+        return self._authorization.limits.probe_user or (int(allotted[0]) if allotted else None)
 
     def image_for(self, reference: str) -> Provided | None:
         return None if is_stand_in(reference) else Provided()
@@ -119,14 +119,16 @@ class SharedCluster:
 
 
 @contextmanager
-def shared_cluster(api: KubernetesApi, remit: Remit, say: Callable[[str], None]) -> Iterator[SharedCluster]:
+def shared_cluster(
+    api: KubernetesApi, authorization: Authorization, say: Callable[[str], None]
+) -> Iterator[SharedCluster]:
     """Nothing is done to a workload before the guard watches. At the end, faults are undone and sim's objects gone."""
-    gate = Gate(remit.consent, remit.limits)
+    gate = Gate(authorization.consent, authorization.limits)
     api = api.behind(gate)
-    with lease.holding(api, gate, remit.consent, say) as hold:
-        cluster = SharedCluster(api, remit, hold, gate)
+    with lease.holding(api, gate, authorization.consent, say) as hold:
+        cluster = SharedCluster(api, authorization, hold, gate)
         say(f"starting sim's guard in {cluster.home}")
-        _start_guard(cluster, remit, hold)
+        _start_guard(cluster, authorization, hold)
         try:
             yield cluster
         finally:
@@ -135,17 +137,22 @@ def shared_cluster(api: KubernetesApi, remit: Remit, say: Callable[[str], None])
         say("removing sim's objects")
 
 
-def _start_guard(cluster: SharedCluster, remit: Remit, hold: lease.Hold) -> None:
-    allowed = filter(remit.does, remit.activities)
+def _start_guard(cluster: SharedCluster, authorization: Authorization, hold: lease.Hold) -> None:
+    allowed = filter(authorization.does, authorization.activities)
     undoing = roles.rules_of(
         permission for work in allowed if isinstance(work, Disruption) for permission in work.undoing
     )
     for namespace in cluster.namespaces:
         guarding.grant(cluster, namespace, [*guarding.ON_THE_LEASE, *undoing])
-    if remit.consent.nodes:
+    if authorization.consent.nodes:
         name = f"sim-{guarding.GUARD}-{secrets.token_hex(3)}"
         rules = [
-            {"apiGroups": [""], "resources": ["nodes"], "verbs": ["patch"], "resourceNames": list(remit.consent.nodes)},
+            {
+                "apiGroups": [""],
+                "resources": ["nodes"],
+                "verbs": ["patch"],
+                "resourceNames": list(authorization.consent.nodes),
+            },
             {"apiGroups": [RBAC], "resources": ["clusterroles"], "verbs": ["delete"], "resourceNames": [name]},
         ]
         metadata = {"name": name, "labels": {own_pods.ROLE: guarding.GUARD}}

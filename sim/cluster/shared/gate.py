@@ -13,8 +13,8 @@ from typing import Any
 
 from sim.cluster.resources import LEASES, NODES
 from sim.cluster.shared.consent import Consent
-from sim.cluster.shared.limits import LEASE_NAME, Limits
-from sim.cluster.shared.requests import Target, effect_of
+from sim.cluster.shared.limits import LEASE_NAME, RunLimits
+from sim.cluster.shared.requests import ResourcePath, effect_of
 from sim.stacks.effects import Effect, NotAllowed, Stopped
 from sim.support.uninterrupted import uninterrupted
 
@@ -22,7 +22,7 @@ from sim.support.uninterrupted import uninterrupted
 class Gate:
     """Safe to share between threads. The time limit counts from now. ``reached``: why it has stopped the run."""
 
-    def __init__(self, consent: Consent, limits: Limits) -> None:
+    def __init__(self, consent: Consent, limits: RunLimits) -> None:
         self.reached = ""
         self._consent = consent
         self._limits = limits
@@ -85,7 +85,7 @@ class Gate:
 
     def admit(self, method: str, path: str, body: Any) -> None:
         """Called before each request that is not a read, and before each stream. Raises Stopped or NotAllowed."""
-        target = Target.of(path)
+        target = ResourcePath.of(path)
         if path in self._own and target.plural == LEASES.plural:
             return  # the Lease is renewed until the last undo is done
         if target.subresource == "exec":

@@ -93,7 +93,7 @@ class Hold:
         with suppress(SimError):  # the next renewal stores it
             self.renew()
 
-    def owe(self, leftover: Object) -> None:
+    def add_leftover(self, leftover: Object) -> None:
         """Notes a leftover before a change on a server, which the guard cannot undo.
 
         ``what`` says what has to be done.
@@ -106,7 +106,7 @@ class Hold:
         with self._lock:
             self._open[:] = [other for other in self._open if other is not leftover]
 
-    def owed(self) -> list[Object]:
+    def leftovers(self) -> list[Object]:
         return list(self._open)
 
     def renew(self) -> None:
@@ -128,7 +128,7 @@ class Hold:
     def _duties(self, namespace: str) -> str:
         is_home = namespace == self._consent.home
         others = [*self._beyond, *(LEASES.path(lease, NAME) for lease in self._leases if lease != namespace)]
-        duties = {"undo": list(map(asdict, self._undos)), "delete": others, "open": self.owed()}
+        duties = {"undo": list(map(asdict, self._undos)), "delete": others, "open": self.leftovers()}
         return json.dumps(
             (duties if is_home else {name: [] for name in duties})
             | {"namespace_uid": self._consent.namespaces[namespace]}
@@ -220,7 +220,7 @@ def _take_over(api: KubernetesApi, lease: Object, consent: Consent, say: Callabl
             evidence=f"it names the uid {duties.get('namespace_uid')}, not {consent.namespaces[namespace]}",
             next_step=f"kubectl --context {consent.context} -n {namespace} delete lease {NAME}",
         )
-    still_open = [duty for duty in reversed(owed_in(duties)) if not _heal(api, duty, consent, say)]
+    still_open = [duty for duty in reversed(leftovers_in(duties)) if not _heal(api, duty, consent, say)]
     for path in filter(GUARD_ROLE.fullmatch, duties.get("delete", ())):
         try:
             api.request("DELETE", path)
@@ -237,23 +237,23 @@ def duties_of(lease: Object | None) -> Object:
     return {}
 
 
-def owed_in(duties: Object) -> list[Object]:
+def leftovers_in(duties: Object) -> list[Object]:
     """What a run has not undone, oldest first. Those with a ``path`` are an :class:`Undo`."""
     return [*duties.get("open", ()), *duties.get("undo", ())]
 
 
-def _heal(api: KubernetesApi, owed: Object, consent: Consent, say: Callable[[str], None]) -> bool:
-    """False, with the reason in ``owed``, if it is still to be done."""
-    if "path" not in owed:
-        owed["why"] = "It is on a server, which only sim run --context logs in to for that."
-    elif not is_within(owed["path"], consent):
-        owed["why"] = "This run may not change it."
+def _heal(api: KubernetesApi, leftover: Object, consent: Consent, say: Callable[[str], None]) -> bool:
+    """False, with the reason in ``leftover``, if it is still to be done."""
+    if "path" not in leftover:
+        leftover["why"] = "It is on a server, which only sim run --context logs in to for that."
+    elif not is_within(leftover["path"], consent):
+        leftover["why"] = "This run may not change it."
     else:
         try:
-            if apply_undo(api, Undo(owed["what"], owed["path"], owed["patch"])):
-                say(f"healed: {owed['what']}")
+            if apply_undo(api, Undo(leftover["what"], leftover["path"], leftover["patch"])):
+                say(f"healed: {leftover['what']}")
         except (Refused, NotAllowed) as error:
-            owed["why"] = f"{error.what} {error.evidence}"
+            leftover["why"] = f"{error.what} {error.evidence}"
         else:
             return True
     return False

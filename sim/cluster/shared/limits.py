@@ -11,7 +11,7 @@ LEASE_NAME = "sim-drill"
 
 
 @dataclass(frozen=True, slots=True)
-class Limits:
+class RunLimits:
     """The drills stop after ``minutes``, or once ``error_percent`` of the requests to undisturbed workloads fail."""
 
     minutes: float = 30.0

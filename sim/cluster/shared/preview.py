@@ -8,11 +8,11 @@ from sim.cluster.api import KubernetesApi
 from sim.cluster.probing.own_pods import ways_in
 from sim.cluster.resources import LEASES, NETWORK_POLICIES, name_of
 from sim.cluster.shared import lease
-from sim.cluster.shared.cluster import Remit
+from sim.cluster.shared.cluster import Authorization
 
 
-def own_objects(api: KubernetesApi, remit: Remit) -> Iterator[str]:
-    consent, limits = remit.consent, remit.limits
+def own_objects(api: KubernetesApi, authorization: Authorization) -> Iterator[str]:
+    consent, limits = authorization.consent, authorization.limits
     yield f"Dry run: nothing is changed in {consent}"
     yield f"Stops after {limits.minutes:g} minutes, or when the namespace loses its label."
     yield from (f"Skipped: the namespace {name}, because {why}." for name, why in consent.refused.items())
@@ -20,8 +20,8 @@ def own_objects(api: KubernetesApi, remit: Remit) -> Iterator[str]:
     for name in filter(consent.disposable.__contains__, consent.namespaces):
         yield f"Disposable: data, accounts and settings in {name} may be changed or lost."
     for name in consent.namespaces:
-        owed = lease.owed_in(lease.duties_of(api.get(LEASES, name, lease.NAME)))
-        yield from (f"First, if it may, it undoes what an earlier run has left: {duty['what']}." for duty in owed)
+        leftovers = lease.leftovers_in(lease.duties_of(api.get(LEASES, name, lease.NAME)))
+        yield from (f"First, if it may, it undoes what an earlier run has left: {duty['what']}." for duty in leftovers)
     yield ""
     yield f"Creates; undo: deleted at the end, or by sim-guard {lease.DURATION_S} s after sim has died"
     for name in consent.namespaces:

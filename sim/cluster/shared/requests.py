@@ -24,7 +24,7 @@ _DISRUPTING_FIELDS = {
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class ResourcePath:
     """The parts of a request's path. All are empty for one that names no object or collection."""
 
     path: str
@@ -34,12 +34,12 @@ class Target:
     subresource: str = ""
 
     @classmethod
-    def of(cls, path: str) -> Target:
+    def of(cls, path: str) -> ResourcePath:
         found = _PATH.fullmatch(path)
         return cls(path, **found.groupdict("")) if found else cls(path)
 
 
-def effect_of(method: str, target: Target, body: Any) -> Effect:
+def effect_of(method: str, target: ResourcePath, body: Any) -> Effect:
     match method, target.plural, target.subresource:
         case "GET", "pods", "attach" | "portforward":
             return Effect.ADDS_TEST_DATA
@@ -55,7 +55,7 @@ def effect_of(method: str, target: Target, body: Any) -> Effect:
     return Effect.CHANGES_USER_DATA
 
 
-def _is_sims(method: str, target: Target, body: Any) -> bool:
+def _is_sims(method: str, target: ResourcePath, body: Any) -> bool:
     return not target.name and is_own(body) if method == "POST" else bool(GUARD_ROLE.fullmatch(target.path))
 
 

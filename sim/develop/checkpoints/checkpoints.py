@@ -1,7 +1,7 @@
 """Takes the checkpoints of one stack, and returns to them.
 
-Taking one changes no volume. Whatever stops a container is first written to a :class:`Restart`, and each step can be
-repeated. So whenever sim is killed, or the machine stops, :meth:`Checkpoints.finish` goes on from there.
+Taking one changes no volume. Whatever stops a container is first written to a :class:`StackRestart`, and each step can
+be repeated. So whenever sim is killed, or the machine stops, :meth:`Checkpoints.finish` goes on from there.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from sim.develop.checkpoints.members import (
 from sim.develop.checkpoints.memory import Memory, ask_servers, record_memory
 from sim.develop.checkpoints.pods import by_node
 from sim.develop.checkpoints.starting import Starting, dropped_note
-from sim.develop.checkpoints.survey import Source, Survey, survey
+from sim.develop.checkpoints.survey import CopySource, Survey, survey
 from sim.develop.control import WorkloadControl
 from sim.develop.data import ServerData
 from sim.develop.risks import Consent
@@ -41,7 +41,7 @@ from sim.servers.discovered.developing import data_of
 from sim.stacks.saved import checkpoints as saved
 from sim.stacks.saved import freshness, restarts
 from sim.stacks.saved.checkpoints import FIRST_START, SET_ASIDE, Checkpoint
-from sim.stacks.saved.restarts import Phase, Restart
+from sim.stacks.saved.restarts import RestartPhase, StackRestart
 from sim.support.waiting import poll
 
 _THAW_TIMEOUT_S = 30.0
@@ -117,7 +117,7 @@ class Checkpoints:
         self.notes.extend(f"The copy lacks {what} of {workload}." for workload, what in memory.unrecorded.items())
         if memory.saved_at_shutdown:
             return checkpoint, "; ".join(f"{workload}: {why}" for workload, why in memory.saved_at_shutdown.items())
-        restarts.save(self._stack_id, Restart(begun_by=taken_by, phase=Phase.FROZEN, checkpoint=checkpoint))
+        restarts.save(self._stack_id, StackRestart(begun_by=taken_by, phase=RestartPhase.FROZEN, checkpoint=checkpoint))
         limit_s = min(_FROZEN_KUBELET_S + max(found.tolerated_freeze_s(), 1), LONGEST_COPY_S)
         try:
             self._copy_frozen(checkpoint, found, sources, memory.recordable, limit_s)
@@ -129,14 +129,14 @@ class Checkpoints:
         return checkpoint, ""
 
     def _forget_freeze(self) -> None:
-        if (restart := restarts.load(self._stack_id)) and restart.phase is Phase.FROZEN:
+        if (restart := restarts.load(self._stack_id)) and restart.phase is RestartPhase.FROZEN:
             restarts.forget(self._stack_id)
 
     def _copy_frozen(
         self,
         checkpoint: Checkpoint,
         found: Survey,
-        sources: Sequence[Source],
+        sources: Sequence[CopySource],
         servers: Mapping[str, Server],
         limit_s: int,
     ) -> None:
@@ -186,7 +186,7 @@ class Checkpoints:
         checkpoint, found, sources, memory = self._prepare(taken_by, for_a_stop=for_a_stop)
         losses = data_in_memory(self.workloads) | memory.only_in_memory | memory.unrecorded
         consent([f"{workload}: {why}" for workload, why in losses.items() if workload not in checkpoint.left_out])
-        restart = Restart(begun_by=taken_by, phase=Phase.STOPPING, checkpoint=checkpoint)
+        restart = StackRestart(begun_by=taken_by, phase=RestartPhase.STOPPING, checkpoint=checkpoint)
         restarts.save(self._stack_id, restart)
         try:
             self._stop_and_copy(restart, found, sources, memory.recordable)
@@ -195,10 +195,12 @@ class Checkpoints:
             raise
         checkpoint.is_complete = True
         if for_a_stop:
-            restarts.save(self._stack_id, replace(restart, phase=Phase.REPLACING))
+            restarts.save(self._stack_id, replace(restart, phase=RestartPhase.REPLACING))
         return checkpoint, found
 
-    def _prepare(self, taken_by: str, *, for_a_stop: bool = False) -> tuple[Checkpoint, Survey, list[Source], Memory]:
+    def _prepare(
+        self, taken_by: str, *, for_a_stop: bool = False
+    ) -> tuple[Checkpoint, Survey, list[CopySource], Memory]:
         """Stops nothing. Raises BadInput if the copy would not fit."""
         if restarts.load(self._stack_id):
             raise RigError(freshness.unfinished_restart(self._stack_id))
@@ -221,7 +223,7 @@ class Checkpoints:
         return checkpoint, found, sources, memory
 
     def _stop_and_copy(
-        self, restart: Restart, found: Survey, sources: Sequence[Source], servers: Mapping[str, Server]
+        self, restart: StackRestart, found: Survey, sources: Sequence[CopySource], servers: Mapping[str, Server]
     ) -> None:
         pods, checkpoint = found.pods, restart.checkpoint
         saved_in, asked = f"{STOPPED}/{checkpoint.id}", {str(server.workload.id) for server in servers.values()}
@@ -250,7 +252,7 @@ class Checkpoints:
                 servers[name] = server
         return servers
 
-    def _enter(self, checkpoint: Checkpoint, members: Sequence[Member], sources: Sequence[Source]) -> None:
+    def _enter(self, checkpoint: Checkpoint, members: Sequence[Member], sources: Sequence[CopySource]) -> None:
         checkpoint.directories |= {source.directory for source in sources}
         facts = server_facts(self.deployment)
         for member in members:
@@ -262,7 +264,7 @@ class Checkpoints:
             if member.workload_id in facts:
                 checkpoint.servers.setdefault(member.workload_id, facts[member.workload_id])
 
-    def _copy(self, checkpoint: Checkpoint, found: Survey, sources: Sequence[Source], timeout_s: int) -> None:
+    def _copy(self, checkpoint: Checkpoint, found: Survey, sources: Sequence[CopySource], timeout_s: int) -> None:
         pairs = ((each.node, (each.path, f"{CHECKPOINTS}/{checkpoint.id}/{each.target}")) for each in sources)
         for node, of_node in by_node(pairs).items():
             found.pods.copies.copy(node, of_node, timeout_s)
@@ -278,10 +280,10 @@ class Checkpoints:
         ending = [uid_of(pod) for pod in self.running.api.items(PODS) if is_ending(pod)]
         NodeRestarts(NodeCopies(self.control.client, self.running.cluster)).release(ending)
         found = self.survey(restart.checkpoint.left_out)
-        is_a_reset = not restart.keeps_data and restart.phase is not Phase.STOPPING
-        if restart.phase in {Phase.STOPPING, Phase.REPLACING}:
+        is_a_reset = not restart.keeps_data and restart.phase is not RestartPhase.STOPPING
+        if restart.phase in {RestartPhase.STOPPING, RestartPhase.REPLACING}:
             found.pods.hold()
-        if restart.phase is Phase.REPLACING:
+        if restart.phase is RestartPhase.REPLACING:
             found.pods.kill()
         problems = self.finish(found)
         if is_a_reset and not restart.emptied and restart.checkpoint.version == self.deployment.version:
@@ -305,24 +307,26 @@ class Checkpoints:
         freshness.end(self._stack_id)
         return problems
 
-    def _restart_at(self, name: str, begun_by: str, *, gives_back: bool) -> Restart:
+    def _restart_at(self, name: str, begun_by: str, *, gives_back: bool) -> StackRestart:
         if (checkpoint := saved.load(self._stack_id, name)) is None:
             raise RigError(f"The checkpoint {name} of stack {self._stack_id} is gone.")
-        return Restart(
+        return StackRestart(
             begun_by=begun_by,
-            phase=Phase.REPLACING,
+            phase=RestartPhase.REPLACING,
             checkpoint=checkpoint,
             keeps_data=gives_back,
             gives_back=gives_back,
         )
 
-    def _return(self, restart: Restart, *, awaits_applications: bool = True) -> list[str]:
+    def _return(self, restart: StackRestart, *, awaits_applications: bool = True) -> list[str]:
         found = self.survey(restart.checkpoint.left_out)
         if not awaits_applications:
             restart.checkpoint.ready -= {member.name for member in found.applications}
         # While some containers still run, and may get writes, no other command is to go on with the return.
         called_off = replace(restart.checkpoint, unsaved={})
-        restarts.save(self._stack_id, replace(restart, phase=Phase.STOPPING, checkpoint=called_off, gives_back=False))
+        restarts.save(
+            self._stack_id, replace(restart, phase=RestartPhase.STOPPING, checkpoint=called_off, gives_back=False)
+        )
         found.pods.hold()
         found.pods.kill()
         restarts.save(self._stack_id, restart)

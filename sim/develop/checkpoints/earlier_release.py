@@ -1,4 +1,4 @@
-"""Turns what release 0.7.0 has left of a save into a :class:`Restart`. It had only the checkpoint ``SET_ASIDE``."""
+"""Turns what release 0.7.0 has left of a save into a ``StackRestart``. It had only the checkpoint ``SET_ASIDE``."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from sim.engine.container.copying import copy_into
 from sim.servers.discovered.developing import data_of
 from sim.stacks.saved import checkpoints, restarts
 from sim.stacks.saved.checkpoints import SET_ASIDE, Checkpoint
-from sim.stacks.saved.restarts import Phase, Restart
+from sim.stacks.saved.restarts import RestartPhase, StackRestart
 
 _KILL_TIMEOUT_S = 60.0
 
@@ -28,7 +28,9 @@ def adopt_kept_data(stack_id: str) -> None:
     if checkpoint.stopped_after == last_start(client, cluster):
         holds = {f".{NEXT}/{uid}/held": b"" for uid in checkpoint.pods.values()}
         copy_into(client, Nodes(client, cluster).container(next(iter(cluster.nodes))), "/", holds, 0o600)
-        restart = Restart(begun_by=checkpoint.taken_by, phase=Phase.REPLACING, checkpoint=checkpoint, gives_back=True)
+        restart = StackRestart(
+            begun_by=checkpoint.taken_by, phase=RestartPhase.REPLACING, checkpoint=checkpoint, gives_back=True
+        )
         restarts.save(stack_id, restart)
     checkpoints.save(stack_id, SET_ASIDE, replace(checkpoint, stopped_after=""))
 
@@ -55,5 +57,7 @@ def adopt_interrupted_save(own: Checkpoints, checkpoint: Checkpoint) -> None:
     pods.shut_down(stopped, STOPPED)
     pods.restarts.hand_over(handover(each, name, STOPPED) for each in stopped for name in each.lasting_containers)
     stack_id = own.running.cluster.id
-    restarts.save(stack_id, Restart(begun_by=checkpoint.taken_by, phase=Phase.STOPPING, checkpoint=checkpoint))
+    restarts.save(
+        stack_id, StackRestart(begun_by=checkpoint.taken_by, phase=RestartPhase.STOPPING, checkpoint=checkpoint)
+    )
     checkpoints.file_of(stack_id, SET_ASIDE).unlink()

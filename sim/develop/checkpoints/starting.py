@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from sim.cluster.nodes.copies import CHECKPOINTS, Replacement, side_by_side
+from sim.cluster.nodes.copies import CHECKPOINTS, VolumeReplacement, side_by_side
 from sim.cluster.resources import Object
 from sim.develop.checkpoints.fence import Fence
 from sim.develop.checkpoints.members import Member
@@ -19,7 +19,7 @@ from sim.develop.data import ServerData
 from sim.errors import RigError, SimError
 from sim.stacks.saved import checkpoints, freshness, restarts
 from sim.stacks.saved.checkpoints import SET_ASIDE
-from sim.stacks.saved.restarts import Phase, Restart
+from sim.stacks.saved.restarts import RestartPhase, StackRestart
 
 _HEAD_START_S = 90.0
 """The applications wait that long for the servers. A server may itself wait for one of them, such as its operator."""
@@ -30,7 +30,7 @@ class Starting:
     """``without_applications`` is called once the servers are back. Raises SimError."""
 
     stack_id: str
-    restart: Restart
+    restart: StackRestart
     found: Survey
     data: ServerData
     without_applications: Callable[[], None] = lambda: None
@@ -42,10 +42,10 @@ class Starting:
         """
         absent: list[str] = []
         try:
-            if self.restart.phase is Phase.REPLACING:
+            if self.restart.phase is RestartPhase.REPLACING:
                 absent = self._replace_files()
-            elif self.restart.phase is Phase.STOPPING:
-                self._enter(Phase.STARTING)
+            elif self.restart.phase is RestartPhase.STOPPING:
+                self._enter(RestartPhase.STARTING)
             problems = self._start()
         except SimError as error:
             if restarts.load(self.stack_id):
@@ -55,7 +55,7 @@ class Starting:
             raise RigError(f"{absent[0]} is gone, so its files could not be returned.", next_step="sim up PATH")
         return problems
 
-    def _enter(self, phase: Phase) -> None:
+    def _enter(self, phase: RestartPhase) -> None:
         self.restart.phase, self.restart.failure = phase, ""
         restarts.save(self.stack_id, self.restart)
 
@@ -72,8 +72,8 @@ class Starting:
                 else:
                     handovers.append(handover(member, name, ""))
         pods.restarts.hand_over(handovers)
-        at_once: list[tuple[str, Replacement]] = []
-        after_init: list[tuple[str, Replacement]] = []
+        at_once: list[tuple[str, VolumeReplacement]] = []
+        after_init: list[tuple[str, VolumeReplacement]] = []
         for volume, replacement in found.replacements(checkpoint, self.restart.emptied):
             # The kubelet may still have to mount an emptyDir, and an init container to fill it.
             if volume.is_empty_dir and volume.member and volume.member.uid in with_files:
@@ -88,19 +88,19 @@ class Starting:
         if self.restart.gives_back:
             absent = [*found.absent_pods(checkpoint, self.data.workloads), *found.absent_pvcs(checkpoint)]
             self.restart.gives_back = not absent
-        self._enter(Phase.STARTING)
+        self._enter(RestartPhase.STARTING)
         return absent
 
     def _start(self) -> list[str]:
         found, pods, checkpoint = self.found, self.found.pods, self.restart.checkpoint
         pods.note_ended()
-        if self.restart.phase is Phase.STARTING:
+        if self.restart.phase is RestartPhase.STARTING:
             try:
                 self._restore_memory()
             except SimError:
                 pods.release(pods.members)  # the fence stays, so the others may as well run
                 raise
-            self._enter(Phase.RELEASING)
+            self._enter(RestartPhase.RELEASING)
         if self.restart.gives_back:  # the nodes keep its files until each container has been Ready with them
             checkpoints.file_of(self.stack_id, SET_ASIDE).unlink(missing_ok=True)
             freshness.end(self.stack_id)

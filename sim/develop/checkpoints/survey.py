@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from sim.clock import SystemClock
-from sim.cluster.nodes.copies import CHECKPOINTS, LONGEST_COPY_S, NodeCopies, Replacement, side_by_side
+from sim.cluster.nodes.copies import CHECKPOINTS, LONGEST_COPY_S, NodeCopies, VolumeReplacement, side_by_side
 from sim.cluster.nodes.pods import NodePods
 from sim.cluster.resources import CLAIMS, PODS, VOLUMES, Object
 from sim.cluster.running import RunningCluster
@@ -35,7 +35,7 @@ _SPARE_BYTES = 256 * 2**20
 
 
 @dataclass(frozen=True, slots=True)
-class Source:
+class CopySource:
     """What is copied to ``target``, which is ``directory`` of a checkpoint or inside it."""
 
     directory: str
@@ -75,7 +75,7 @@ class Survey:
     def without_lasting_volumes(self) -> Survey:
         return replace(self, volumes=[volume for volume in self.volumes if volume.is_empty_dir])
 
-    def writing_to(self, sources: Iterable[Source]) -> Survey:
+    def writing_to(self, sources: Iterable[CopySource]) -> Survey:
         """Returns it with only the members that can change those."""
         directories = {source.directory for source in sources}
         writers = []
@@ -105,8 +105,8 @@ class Survey:
     def node_of(self, volume: Volume) -> str:
         return volume.node or self.pods.copies.nodes[0]
 
-    def sources(self) -> list[Source]:
-        sources = [Source(each.directory, each.directory, self.node_of(each), each.path) for each in self.volumes]
+    def sources(self) -> list[CopySource]:
+        sources = [CopySource(each.directory, each.directory, self.node_of(each), each.path) for each in self.volumes]
         members = [member for member in self.pods.members if member.restarts]
         running = {(member.uid, container.name): container for member, container in self.pods.containers(members)}
         waiting: dict[str, dict[str, str]] = {}
@@ -116,14 +116,14 @@ class Survey:
                 if container := running.get((member.uid, name)):
                     for part, path in container.directories.items():
                         target = f"{directory}/{part}"
-                        sources.append(Source(directory, target, member.node, path, member, name, container.id))
+                        sources.append(CopySource(directory, target, member.node, path, member, name, container.id))
                     continue
                 waiting = waiting or self._waiting()
                 if path := waiting[member.node].get(member.key_of(name), ""):
-                    sources.append(Source(directory, directory, member.node, path, member, name))
+                    sources.append(CopySource(directory, directory, member.node, path, member, name))
         return sources
 
-    def after_shutdown(self, sources: Iterable[Source]) -> list[Source]:
+    def after_shutdown(self, sources: Iterable[CopySource]) -> list[CopySource]:
         """Returns where those are once their containers have been shut down. Raises RigError if one is nowhere."""
         waiting, moved = self._waiting(), {}
         for source in sources:
@@ -139,7 +139,7 @@ class Survey:
         nodes = self.pods.copies.nodes
         return dict(zip(nodes, side_by_side(self.pods.restarts.waiting, nodes), strict=True))
 
-    def size_bytes(self, sources: Iterable[Source]) -> int:
+    def size_bytes(self, sources: Iterable[CopySource]) -> int:
         paths = by_node((source.node, source.path) for source in sources)
         return sum(side_by_side(lambda node: self.pods.copies.measure(node, paths[node])[0], paths))
 
@@ -153,7 +153,9 @@ class Survey:
                 next_step="docker system df, and free some space",
             )
 
-    def replacements(self, checkpoint: Checkpoint, emptied: Collection[str]) -> Iterator[tuple[Volume, Replacement]]:
+    def replacements(
+        self, checkpoint: Checkpoint, emptied: Collection[str]
+    ) -> Iterator[tuple[Volume, VolumeReplacement]]:
         """The servers of the ``emptied`` workloads get no copy, and keep what their init containers have prepared."""
         members = (member for member in self.pods.members if member.workload_id in emptied)
         to_empty = [volume for member in members for volume in self.mounted[member.name].values()]
@@ -161,14 +163,14 @@ class Survey:
             member, copy = volume.member, f"{CHECKPOINTS}/{checkpoint.id}/{volume.directory}"
             if volume in to_empty:
                 if not volume.is_prepared:
-                    yield volume, Replacement("", volume.path)
+                    yield volume, VolumeReplacement("", volume.path)
             elif volume.directory not in checkpoint.directories:
                 continue
             elif volume.is_prepared and member and checkpoint.pods.get(member.name) != member.uid:
                 prepared_at_s = checkpoint.initialized_at_s.get(member.name, _NEVER_S), member.initialized_at_s
-                yield volume, Replacement(copy, volume.path, prepared_at_s)
+                yield volume, VolumeReplacement(copy, volume.path, prepared_at_s)
             else:
-                yield volume, Replacement(copy, volume.path)
+                yield volume, VolumeReplacement(copy, volume.path)
 
     def absent_pods(self, checkpoint: Checkpoint, workloads: Workloads) -> list[str]:
         """Returns those that the checkpoint holds, and that the stack lacks although it wants them."""

@@ -13,11 +13,11 @@ from sim.cluster.inspection.pod_status import has_ended, is_ending, statuses_aft
 from sim.cluster.nodes.copies import NodeCopies
 from sim.cluster.nodes.pods import NodePods, container_id
 from sim.cluster.nodes.restarts import NodeRestarts
-from sim.cluster.nodes.synced import Destination, SyncedFiles
+from sim.cluster.nodes.synced import SyncDestination, SyncedFiles
 from sim.cluster.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.develop.ephemeral.data_files import files_at_risk, remember_copies
 from sim.develop.stack import ManifestStack
-from sim.develop.watch.routes import Route
+from sim.develop.watch.routes import SyncRoute
 from sim.engine.connection import connect
 from sim.errors import RigError, Unreachable
 from sim.stacks.saved import active_faults, state
@@ -54,13 +54,13 @@ class Copier:
         self._files = SyncedFiles(self._nodes)
         self._is_installed = False
 
-    def copy(self, changes: Mapping[Route, Collection[Path]], replaced_images: Collection[str] = ()) -> None:
+    def copy(self, changes: Mapping[SyncRoute, Collection[Path]], replaced_images: Collection[str] = ()) -> None:
         """Returns once the programs that were restarted are ready. One whose image is about to be replaced is not."""
         if not self._is_installed:
             (state.folder(self._stack.id) / _MARK).touch()
             self._files.install()
             self._is_installed = True
-        layers: dict[Destination, dict[Path, Path]] = {}
+        layers: dict[SyncDestination, dict[Path, Path]] = {}
         for route in (route for route in changes if route.sync.target):
             destination, sources = _layer(route, changes[route])
             layers.setdefault(destination, {}).update(sources)
@@ -81,7 +81,7 @@ class Copier:
             self._reloading += ((now, name) for pod, name in restarted.values() if (now := self._successor(pod)))
         self._copied_s = time.monotonic()
 
-    def risks_of_copy(self, routes: Collection[Route], replaced_images: Collection[str] = ()) -> list[str]:
+    def risks_of_copy(self, routes: Collection[SyncRoute], replaced_images: Collection[str] = ()) -> list[str]:
         """Says which files the restarts of :meth:`copy` would drop."""
         restarting = [route for route in routes if route.sync.restart and route.image not in replaced_images]
         pods = self._api.items(PODS) if restarting else []
@@ -96,7 +96,7 @@ class Copier:
             risks += files_at_risk(self._stack.running, list(pods.values()), replaced=False, container=name)
         return risks
 
-    def _is_local(self, route: Route) -> bool:
+    def _is_local(self, route: SyncRoute) -> bool:
         """Whether ``sim dev`` stands in for it: its pods then run a relay."""
         workloads = self._stack.workloads
         is_applied = route.workload.id in workloads.names
@@ -130,7 +130,7 @@ class Copier:
             self.restart(holders)
         (state.folder(self._stack.id) / _MARK).unlink(missing_ok=True)
 
-    def _run(self, pod: Object, route: Route) -> None:
+    def _run(self, pod: Object, route: SyncRoute) -> None:
         if not route.sync.command:
             return
         code, output = streams.execute(self._api, pod, route.container, route.sync.command)
@@ -176,14 +176,14 @@ class Copier:
         )
 
 
-def _is_of(pod: Object, route: Route) -> bool:
+def _is_of(pod: Object, route: SyncRoute) -> bool:
     """Whether it is the workload's, and its container has been started."""
     is_own = (namespace_of(pod), *owner_of(pod)) == (route.workload.namespace, *controller_of(route.workload))
     has_started = bool(container_id(status_of(pod, route.container)))
     return is_own and has_started and not (is_ending(pod) or has_ended(pod))
 
 
-def _layer(route: Route, files: Collection[Path]) -> tuple[Destination, dict[Path, Path]]:
+def _layer(route: SyncRoute, files: Collection[Path]) -> tuple[SyncDestination, dict[Path, Path]]:
     path, target = route.sync.path, PurePosixPath(route.sync.target)
     owner = "/".join(controller_of(route.workload))
     if not path.is_dir() and set(files) == {path}:
@@ -191,4 +191,4 @@ def _layer(route: Route, files: Collection[Path]) -> tuple[Destination, dict[Pat
         sources, target = {Path(target.name): path}, target.parent
     else:
         sources = {file.relative_to(path): file for file in sorted(files) if file != path}
-    return Destination(route.workload.namespace, owner, route.container, str(target)), sources
+    return SyncDestination(route.workload.namespace, owner, route.container, str(target)), sources

@@ -20,7 +20,7 @@ from sim.support.settings.syncs import Sync
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Route:
+class SyncRoute:
     """One container that gets the files of a ``sync``."""
 
     sync: Sync
@@ -33,20 +33,20 @@ class Route:
 class Work:
     """``files``: all that have caused it."""
 
-    copies: dict[Route, set[Path]] = field(default_factory=dict)
+    copies: dict[SyncRoute, set[Path]] = field(default_factory=dict)
     images: set[str] = field(default_factory=set)
     has_manifests: bool = False
     files: set[Path] = field(default_factory=set)
 
 
 @dataclass(frozen=True)
-class Watched:
+class WatchedFiles:
     """``named`` are the paths, values and settings that the user has named. ``builds`` are by image."""
 
     unit: Unit
     named: Collection[Path]
     builds: Mapping[str, Build]
-    routes: Sequence[Route]
+    routes: Sequence[SyncRoute]
 
     @cached_property
     def roots(self) -> set[Path]:
@@ -70,7 +70,7 @@ class Watched:
             work.files.add(path)
         return work
 
-    def _is_copied(self, image: str, routes: Collection[Route]) -> bool:
+    def _is_copied(self, image: str, routes: Collection[SyncRoute]) -> bool:
         """Whether each container that runs the image gets the file. Any other needs a new image."""
         served = {(route.workload.id, route.container) for route in routes}
         lasting = (workload for workload in self.unit.inventory.workloads if not workload.runs_to_completion)
@@ -79,7 +79,7 @@ class Watched:
         }
         return bool(users) and users <= served
 
-    def _routes_of(self, path: Path) -> Iterator[Route]:
+    def _routes_of(self, path: Path) -> Iterator[SyncRoute]:
         for route in (route for route in self.routes if path.is_relative_to(route.sync.path)):
             sync, build = route.sync, self.builds.get(route.image)
             is_wanted = not sync.include or path == sync.path or _matches(sync.include, path, sync.path)

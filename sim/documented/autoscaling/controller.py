@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from sim.documented.autoscaling.limits import Change, Log, limited_by_behavior, limited_without_behavior
-from sim.documented.autoscaling.model import MetricUnavailable, Pod, Spec, Timing, Usage
+from sim.documented.autoscaling.limits import Log, ScaleEvent, limited_by_behavior, limited_without_behavior
+from sim.documented.autoscaling.model import MetricUnavailable, ScaledPod, Spec, Timing, Usage
 from sim.documented.autoscaling.replicas import Proposal, propose
 
 
@@ -32,26 +32,26 @@ class Controller:
 
     spec: Spec
     timing: Timing = field(default_factory=Timing)
-    _recommendations: list[Change] = field(default_factory=list)
+    _recommendations: list[ScaleEvent] = field(default_factory=list)
     _log: Log = field(default_factory=Log)
 
     def sync(
-        self, now_s: float, current: int, pods: Sequence[Pod], usage: Mapping[str, Mapping[str, Usage]]
+        self, now_s: float, current: int, pods: Sequence[ScaledPod], usage: Mapping[str, Mapping[str, Usage]]
     ) -> Decision:
         """``usage`` is by resource, then by pod. The caller must scale to ``desired`` before the next sync."""
         if not self._recommendations:
             # After a start, the current count acts as the first recommendation, so that the controller does not scale
             # down at once.
-            self._recommendations.append(Change(now_s, current))
+            self._recommendations.append(ScaleEvent(now_s, current))
         decision = self._decided(now_s, current, pods, usage)
         if decision.desired > current:
-            self._log.ups.append(Change(now_s, decision.desired - current))
+            self._log.ups.append(ScaleEvent(now_s, decision.desired - current))
         elif decision.desired < current:
-            self._log.downs.append(Change(now_s, current - decision.desired))
+            self._log.downs.append(ScaleEvent(now_s, current - decision.desired))
         return decision
 
     def _decided(
-        self, now_s: float, current: int, pods: Sequence[Pod], usage: Mapping[str, Mapping[str, Usage]]
+        self, now_s: float, current: int, pods: Sequence[ScaledPod], usage: Mapping[str, Mapping[str, Usage]]
     ) -> Decision:
         spec = self.spec
         if current == 0 and spec.min_replicas != 0:
@@ -67,7 +67,7 @@ class Controller:
             # If one metric is unavailable, another one must not cause a scale-down.
             return Decision(current, proposed, current, current, "FailedGetMetrics", percents, invalid)
         stabilised = self._stabilised(now_s, current, proposed)
-        self._recommendations.append(Change(now_s, proposed))
+        self._recommendations.append(ScaleEvent(now_s, proposed))
         if spec.behaviour is None:
             bounded = limited_without_behavior(current, stabilised, spec)
         else:
@@ -75,7 +75,7 @@ class Controller:
         return Decision(current, proposed, stabilised, bounded.replicas, bounded.reason, percents, invalid)
 
     def _proposals(
-        self, now_s: float, current: int, pods: Sequence[Pod], usage: Mapping[str, Mapping[str, Usage]]
+        self, now_s: float, current: int, pods: Sequence[ScaledPod], usage: Mapping[str, Mapping[str, Usage]]
     ) -> tuple[dict[str, Proposal], tuple[str, ...]]:
         proposals: dict[str, Proposal] = {}
         invalid: list[str] = []

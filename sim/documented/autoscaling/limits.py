@@ -14,7 +14,7 @@ OLD_LEAST = 4
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class ScaleEvent:
     """The number of replicas added or removed, and when."""
 
     at_s: float
@@ -25,8 +25,8 @@ class Change:
 class Log:
     """The scaling steps so far, up and down."""
 
-    ups: list[Change] = field(default_factory=list)
-    downs: list[Change] = field(default_factory=list)
+    ups: list[ScaleEvent] = field(default_factory=list)
+    downs: list[ScaleEvent] = field(default_factory=list)
 
     def replicas_at(self, then_s: float, current: int) -> int:
         """The number of replicas at ``then_s``, calculated back from the current one."""
@@ -97,5 +97,5 @@ def down_limit(current: int, rules: Rules, log: Log, now_s: float) -> int:
     return min(proposals) if rules.select is Select.MAX else max(proposals)
 
 
-def _since(changes: Sequence[Change], cutoff_s: float) -> int:
+def _since(changes: Sequence[ScaleEvent], cutoff_s: float) -> int:
     return sum(change.replicas for change in changes if change.at_s > cutoff_s)

@@ -10,14 +10,14 @@ CPU = "cpu"
 MEMORY = "memory"
 
 
-class Phase(StrEnum):
+class PodPhase(StrEnum):
     PENDING = "Pending"
     RUNNING = "Running"
     FAILED = "Failed"
 
 
 @dataclass(frozen=True, slots=True)
-class Pod:
+class ScaledPod:
     """A pod as the controller sees it.
 
     ``ready_changed_s`` is when its Ready condition last changed; None if it has none yet. ``requests_milli`` is by
@@ -26,7 +26,7 @@ class Pod:
 
     name: str
     requests_milli: Mapping[str, int]
-    phase: Phase = Phase.RUNNING
+    phase: PodPhase = PodPhase.RUNNING
     ready: bool = True
     started_s: float | None = 0.0
     ready_changed_s: float | None = 0.0
@@ -43,7 +43,7 @@ class Usage:
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class UtilizationTarget:
     """The target average utilisation, in per cent of the pods' resource requests."""
 
     resource: str
@@ -114,7 +114,7 @@ class Spec:
 
     min_replicas: int
     max_replicas: int
-    targets: tuple[Target, ...]
+    targets: tuple[UtilizationTarget, ...]
     behaviour: Behaviour | None = None
 
 

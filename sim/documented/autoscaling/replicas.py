@@ -6,7 +6,15 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from sim.documented.autoscaling.model import CPU, MetricUnavailable, Phase, Pod, Target, Timing, Usage
+from sim.documented.autoscaling.model import (
+    CPU,
+    MetricUnavailable,
+    PodPhase,
+    ScaledPod,
+    Timing,
+    Usage,
+    UtilizationTarget,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,14 +34,16 @@ class Proposal:
     percent: int
 
 
-def group(pods: Sequence[Pod], usage: Mapping[str, Usage], resource: str, timing: Timing, now_s: float) -> Grouped:
+def group(
+    pods: Sequence[ScaledPod], usage: Mapping[str, Usage], resource: str, timing: Timing, now_s: float
+) -> Grouped:
     """Pending pods are unready. For CPU, starting pods are too, because start-up usage does not indicate load."""
     ready, unready, missing = set(), set(), set()
     for pod in pods:
-        if pod.deleting or pod.phase is Phase.FAILED:
+        if pod.deleting or pod.phase is PodPhase.FAILED:
             continue
         seen = usage.get(pod.name)
-        if pod.phase is Phase.PENDING:
+        if pod.phase is PodPhase.PENDING:
             unready.add(pod.name)
         elif seen is None:
             missing.add(pod.name)
@@ -44,7 +54,7 @@ def group(pods: Sequence[Pod], usage: Mapping[str, Usage], resource: str, timing
     return Grouped(frozenset(ready), frozenset(unready), frozenset(missing))
 
 
-def _is_starting(pod: Pod, seen: Usage, timing: Timing, now_s: float) -> bool:
+def _is_starting(pod: ScaledPod, seen: Usage, timing: Timing, now_s: float) -> bool:
     if pod.ready_changed_s is None or pod.started_s is None:
         return True
     if pod.started_s + timing.cpu_initialisation_s > now_s:
@@ -55,7 +65,13 @@ def _is_starting(pod: Pod, seen: Usage, timing: Timing, now_s: float) -> bool:
 
 
 def propose(
-    current: int, target: Target, pods: Sequence[Pod], usage: Mapping[str, Usage], *, timing: Timing, now_s: float
+    current: int,
+    target: UtilizationTarget,
+    pods: Sequence[ScaledPod],
+    usage: Mapping[str, Usage],
+    *,
+    timing: Timing,
+    now_s: float,
 ) -> Proposal:
     """Calculate the replicas for one resource. Raises MetricUnavailable when it has no usable metrics."""
     if not usage:
@@ -65,7 +81,7 @@ def propose(
     grouped = group(pods, usage, target.resource, timing, now_s)
     requests = _requests(pods, target.resource)
     # Metrics of pods that no longer exist are counted as long as their requests are known.
-    ignored = grouped.unready | {p.name for p in pods if p.deleting or p.phase is Phase.FAILED}
+    ignored = grouped.unready | {p.name for p in pods if p.deleting or p.phase is PodPhase.FAILED}
     counted = {name: seen.milli for name, seen in usage.items() if name not in ignored}
     if not counted:
         raise MetricUnavailable("no metrics for any ready pod")
@@ -85,7 +101,7 @@ def propose(
 
 
 def _assumed(
-    ratio: float, target: Target, grouped: Grouped, requests: Mapping[str, int], *, scale_up_held: bool
+    ratio: float, target: UtilizationTarget, grouped: Grouped, requests: Mapping[str, int], *, scale_up_held: bool
 ) -> dict[str, int]:
     """Assumed usage of pods without metrics.
 
@@ -111,7 +127,7 @@ def _ratio(usage: Mapping[str, int], requests: Mapping[str, int], percent: int) 
     return utilisation / percent, utilisation
 
 
-def _requests(pods: Sequence[Pod], resource: str) -> dict[str, int]:
+def _requests(pods: Sequence[ScaledPod], resource: str) -> dict[str, int]:
     for pod in pods:
         if resource not in pod.requests_milli:
             raise MetricUnavailable(f"missing request for {resource} of pod {pod.name}")

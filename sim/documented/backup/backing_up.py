@@ -17,8 +17,8 @@ from sim.documented.backup.content import Content, store
 from sim.documented.backup.keys import BackupKey
 from sim.documented.backup.manifest import Manifest, ServerBackup, write_manifest
 from sim.documented.backup.parallel import at_once, until_stopped
-from sim.documented.backup.places import Place
-from sim.documented.backup.progress import Progress, Step, counted, unreported
+from sim.documented.backup.places import BackupLocation
+from sim.documented.backup.progress import BackupStep, Progress, counted, unreported
 from sim.errors import BadInput, RigError, SimError
 from sim.servers.protocols.dump_protocol import DumpClient
 from sim.support.waiting import poll
@@ -34,7 +34,7 @@ class LogGapError(BadInput):
 
 def back_up(
     servers: Sequence[DumpClient],
-    place: Place,
+    place: BackupLocation,
     key: BackupKey,
     clock: Clock,
     *,
@@ -74,7 +74,7 @@ def new_backup_id(now_s: float) -> str:
 @dataclass(frozen=True, slots=True)
 class _Backup:
     id: str
-    place: Place
+    place: BackupLocation
     key: BackupKey
     earlier: Catalogue
     clock: Clock
@@ -83,7 +83,7 @@ class _Backup:
     warn: Callable[[str], None]
 
     def dump(self, server: DumpClient) -> ServerBackup:
-        self.progress(Step(server.name, "dumping"))
+        self.progress(BackupStep(server.name, "dumping"))
         identity, dump = server.identity(), server.dump()
         dumped_s = server.now_s()
         content = self._store(server, "dump", dump.chunks)
@@ -147,8 +147,8 @@ class _Backup:
         return first
 
     def _store(self, server: DumpClient, name: str, chunks: Iterable[bytes]) -> Content:
-        step = Step(server.name, "dumping" if name == "dump" else f"saving {name}")
+        step = BackupStep(server.name, "dumping" if name == "dump" else f"saving {name}")
         reported = counted(until_stopped(chunks, self.stop), self.progress, step)
         content = store(self.place, self.key, f"{self.id}/{server.name}/{name}", reported)
-        self.progress(Step(server.name, ""))
+        self.progress(BackupStep(server.name, ""))
         return content

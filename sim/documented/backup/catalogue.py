@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from sim.documented.backup.content import Content
 from sim.documented.backup.keys import BackupKey
 from sim.documented.backup.manifest import Manifest, ServerBackup, WrongKeyError, backup_ids, read_manifest
-from sim.documented.backup.places import Place
+from sim.documented.backup.places import BackupLocation
 from sim.errors import BadInput
 from sim.servers.protocols.dump_protocol import LogPosition
 
@@ -23,7 +23,7 @@ class LogsEndError(BadInput):
 
 
 @dataclass(frozen=True, slots=True)
-class Recovery:
+class RestorePlan:
     """What restores one server: the ``dump``, then ``logs`` from ``position`` on, up to the second ``before_s``."""
 
     server: str
@@ -66,19 +66,19 @@ class Catalogue:
 
     def recoveries(
         self, backup: Manifest, servers: Sequence[ServerBackup], before_s: int | None = None
-    ) -> tuple[Recovery, ...]:
+    ) -> tuple[RestorePlan, ...]:
         """How to restore some of a backup's servers to one second; without one, to the backup's own instant."""
         own = self.of_stack(backup.stack)
         return tuple(
             own.recovery(one, backup.instant_s if before_s is None and one.position else before_s) for one in servers
         )
 
-    def recovery(self, one: ServerBackup, before_s: int | None) -> Recovery:
+    def recovery(self, one: ServerBackup, before_s: int | None) -> RestorePlan:
         """``before_s`` None restores the dump alone. Raises BadInput when a second cannot be reached, and why."""
         if one.dump is None:
             raise BadInput("This backup holds binary logs only.", next_step="an earlier, full one: sim backup --list")
         if before_s is None:
-            return Recovery(one.server, one.dump)
+            return RestorePlan(one.server, one.dump)
         if one.position is None:
             raise BadInput(
                 f"{one.server} kept no binary log when it was backed up, so point-in-time recovery is not possible.",
@@ -89,7 +89,7 @@ class Catalogue:
                 f"{one.server} was backed up after {shown(before_s)}, at {shown(one.dumped_s)}.",
                 next_step="an earlier backup: sim backup --list",
             )
-        return Recovery(one.server, one.dump, one.position, tuple(self._logs(one, one.position, before_s)), before_s)
+        return RestorePlan(one.server, one.dump, one.position, tuple(self._logs(one, one.position, before_s)), before_s)
 
     def _logs(self, one: ServerBackup, position: LogPosition, before_s: int) -> Iterator[tuple[str, Content]]:
         saved = self._of(one.identity)
@@ -117,7 +117,7 @@ class Catalogue:
         return [one for backup in self.backups for one in backup.servers if one.identity == identity]
 
 
-def read_catalogue(place: Place, key: BackupKey) -> Catalogue:
+def read_catalogue(place: BackupLocation, key: BackupKey) -> Catalogue:
     """Read every backup in ``place``. One that is damaged or has another key does not affect the others."""
 
     def manifest(backup_id: str) -> Manifest | BadInput:

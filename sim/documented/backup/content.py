@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from hashlib import sha256
 
 from sim.documented.backup.keys import BackupKey, DamagedError
-from sim.documented.backup.places import Place
+from sim.documented.backup.places import BackupLocation
 from sim.errors import BadInput
 
 _PART_BYTES = 8 * 2**20
@@ -24,7 +24,7 @@ class Content:
     sha256: str
 
 
-def store(place: Place, key: BackupKey, name: str, chunks: Iterable[bytes]) -> Content:
+def store(place: BackupLocation, key: BackupKey, name: str, chunks: Iterable[bytes]) -> Content:
     digest, size, number = sha256(), 0, 0
     for part in _parts(chunks):
         digest.update(part)
@@ -34,7 +34,7 @@ def store(place: Place, key: BackupKey, name: str, chunks: Iterable[bytes]) -> C
     return Content(name, number, size, digest.hexdigest())
 
 
-def read(place: Place, key: BackupKey, content: Content) -> Iterator[bytes]:
+def read(place: BackupLocation, key: BackupKey, content: Content) -> Iterator[bytes]:
     """Raises BadInput with the name of the first part that is missing or altered."""
     for number in range(content.parts):
         name = _part_name(content.name, number)

@@ -12,7 +12,7 @@ from pydantic import TypeAdapter, ValidationError
 
 from sim.documented.backup.content import Content
 from sim.documented.backup.keys import BackupKey
-from sim.documented.backup.places import Place
+from sim.documented.backup.places import BackupLocation
 from sim.errors import BadInput
 from sim.nesting import parse_stored_json
 from sim.servers.protocols.dump_protocol import LogPosition
@@ -67,9 +67,9 @@ class Manifest:
 _MANIFEST = TypeAdapter(Manifest)
 
 
-def write_manifest(place: Place, key: BackupKey, manifest: Manifest) -> None:
-    told = json.loads(_MANIFEST.dump_json(manifest))
-    document = {"format": _FORMAT, "schema": _SCHEMA, "signature": key.sign(_canonical(told)), "manifest": told}
+def write_manifest(place: BackupLocation, key: BackupKey, manifest: Manifest) -> None:
+    fields = json.loads(_MANIFEST.dump_json(manifest))
+    document = {"format": _FORMAT, "schema": _SCHEMA, "signature": key.sign(_canonical(fields)), "manifest": fields}
     place.write(f"{manifest.id}{_FILE}", json.dumps(document, indent=1).encode())
 
 
@@ -78,7 +78,7 @@ def backup_ids(keys: Iterable[str]) -> tuple[str, ...]:
     return tuple(sorted(key.removesuffix(_FILE) for key in keys if key.endswith(_FILE)))
 
 
-def read_manifest(place: Place, key: BackupKey, backup_id: str) -> Manifest:
+def read_manifest(place: BackupLocation, key: BackupKey, backup_id: str) -> Manifest:
     """Raises BadInput when there is no such backup, it was altered, or it was made with another key."""
     text = place.read(f"{backup_id}{_FILE}")
     if text is None:
@@ -90,10 +90,10 @@ def read_manifest(place: Place, key: BackupKey, backup_id: str) -> Manifest:
         )
     try:
         document = parse_stored_json(text, f"The manifest of backup {backup_id} in {place.name}")
-        schema, told, signature = document["schema"], document["manifest"], document["signature"]
+        schema, fields, signature = document["schema"], document["manifest"], document["signature"]
         if schema != _SCHEMA:
             raise BadInput(f"Backup {backup_id} has format {schema}; this version of sim reads format {_SCHEMA}.")
-        manifest = _MANIFEST.validate_python(told)
+        manifest = _MANIFEST.validate_python(fields)
     except (ValueError, KeyError, TypeError, ValidationError) as error:
         raise _altered(place, backup_id, str(error)[:200]) from error
     if manifest.key != key.name:
@@ -101,16 +101,16 @@ def read_manifest(place: Place, key: BackupKey, backup_id: str) -> Manifest:
             f"Wrong key: backup {backup_id} was encrypted with key {manifest.key}, not with {key.name}.",
             next_step="--key FILE with the key that it was encrypted with",
         )
-    if manifest.id != backup_id or not hmac.compare_digest(str(signature), key.sign(_canonical(told))):
+    if manifest.id != backup_id or not hmac.compare_digest(str(signature), key.sign(_canonical(fields))):
         raise _altered(place, backup_id, "its signature does not match")
     return manifest
 
 
-def _canonical(told: Mapping[str, Any]) -> bytes:
-    return json.dumps(told, sort_keys=True, separators=(",", ":")).encode()
+def _canonical(fields: Mapping[str, Any]) -> bytes:
+    return json.dumps(fields, sort_keys=True, separators=(",", ":")).encode()
 
 
-def _altered(place: Place, backup_id: str, why: str) -> BadInput:
+def _altered(place: BackupLocation, backup_id: str, why: str) -> BadInput:
     return BadInput(
         f"The backup is damaged: {backup_id}{_FILE} in {place.name} was modified or truncated.",
         evidence=why,

@@ -15,7 +15,7 @@ from sim.servers.protocol import ObjectStore
 _ABSENT = frozenset({"NoSuchKey", "NoSuchBucket"})
 
 
-class Place(Protocol):
+class BackupLocation(Protocol):
     """Small files by name, such as ``20261221T041500Z-3fa1/orders-service-mysql/dump/00000``."""
 
     @property

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
 
-class Step(NamedTuple):
+class BackupStep(NamedTuple):
     """What is being done to one server. ``total_bytes`` is 0 when unknown; ``activity`` is empty at the end."""
 
     server: str
@@ -15,15 +15,15 @@ class Step(NamedTuple):
     total_bytes: int = 0
 
 
-Progress = Callable[[Step], None]
+Progress = Callable[[BackupStep], None]
 """Called from several threads."""
 
 
-def unreported(_step: Step) -> None:
+def unreported(_step: BackupStep) -> None:
     """For callers that show no progress."""
 
 
-def counted(chunks: Iterable[bytes], progress: Progress, step: Step) -> Iterator[bytes]:
+def counted(chunks: Iterable[bytes], progress: Progress, step: BackupStep) -> Iterator[bytes]:
     """Reports ``step``, and again after each chunk that was used."""
     progress(step)
     for chunk in chunks:

@@ -6,12 +6,12 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from threading import Event
 
-from sim.documented.backup.catalogue import Recovery
+from sim.documented.backup.catalogue import RestorePlan
 from sim.documented.backup.content import Content, read
 from sim.documented.backup.keys import BackupKey
 from sim.documented.backup.parallel import at_once, until_stopped
-from sim.documented.backup.places import Place
-from sim.documented.backup.progress import Progress, Step, counted, unreported
+from sim.documented.backup.places import BackupLocation
+from sim.documented.backup.progress import BackupStep, Progress, counted, unreported
 from sim.documented.servers.ending_restores import end_restores
 from sim.errors import EXIT_INTERRUPTED, BadInput, RigError, SimError
 from sim.servers.protocols.dump_protocol import DumpClient, RestoreEnd
@@ -26,11 +26,11 @@ class RestoreFailedError(RigError):
         self.cause = cause
         self.unfinished = tuple(name for name, end in ends.items() if isinstance(end, SimError))
         if all(end == RestoreEnd(replaced=False) for end in ends.values()):
-            told = "Every database was rolled back"
+            states = "Every database was rolled back"
         else:
-            told = "; ".join(f"{name}: {_state(end)}" for name, end in ends.items())
+            states = "; ".join(f"{name}: {_state(end)}" for name, end in ends.items())
         evidence = f"{cause.what} {cause.evidence}" if isinstance(cause, SimError) else str(cause)
-        super().__init__(f"The restore did not finish. {told}.", evidence=evidence or "interrupted")
+        super().__init__(f"The restore did not finish. {states}.", evidence=evidence or "interrupted")
         if isinstance(cause, KeyboardInterrupt):
             self.exit_code = EXIT_INTERRUPTED
 
@@ -42,18 +42,18 @@ def _state(end: RestoreEnd | SimError) -> str:
 
 
 def verify(
-    recoveries: Sequence[Recovery],
+    recoveries: Sequence[RestorePlan],
     servers: Mapping[str, DumpClient],
-    place: Place,
+    place: BackupLocation,
     key: BackupKey,
     progress: Progress = unreported,
 ) -> None:
     """Read everything that a restore will need. Raises BadInput with the name of what is damaged or missing."""
     stop = Event()
 
-    def check(recovery: Recovery) -> None:
+    def check(recovery: RestorePlan) -> None:
         def reading(content: Content) -> Iterator[bytes]:
-            step = Step(recovery.server, "checking the backup", total_bytes=content.size_bytes)
+            step = BackupStep(recovery.server, "checking the backup", total_bytes=content.size_bytes)
             return counted(until_stopped(read(place, key, content), stop), progress, step)
 
         if not servers[recovery.server].is_complete(reading(recovery.dump)):
@@ -65,7 +65,7 @@ def verify(
         for _, content in recovery.logs:
             for _ in reading(content):
                 """Reading verifies every part."""
-        progress(Step(recovery.server, ""))
+        progress(BackupStep(recovery.server, ""))
 
     at_once(check, recoveries, stop)
 
@@ -85,9 +85,9 @@ def all_or_nothing(
     restore_id = int(1000 * max(next(iter(servers)).now_s(), logs_end_s))
 
     def begin(server: DumpClient) -> None:
-        progress(Step(server.name, "locking out clients"))
+        progress(BackupStep(server.name, "locking out clients"))
         server.begin_restore(restore_id)
-        progress(Step(server.name, ""))
+        progress(BackupStep(server.name, ""))
 
     try:
         at_once(begin, tuple(servers), Event())
@@ -106,14 +106,14 @@ def all_or_nothing(
 
 def _ended(servers: Collection[DumpClient], progress: Progress, activity: str) -> Ends:
     for server in servers:
-        progress(Step(server.name, activity))
+        progress(BackupStep(server.name, activity))
     return end_restores(servers)
 
 
 def load_and_replay(
-    recoveries: Sequence[Recovery],
+    recoveries: Sequence[RestorePlan],
     servers: Mapping[str, DumpClient],
-    place: Place,
+    place: BackupLocation,
     key: BackupKey,
     progress: Progress = unreported,
     *,
@@ -122,32 +122,32 @@ def load_and_replay(
     """Inside :func:`all_or_nothing`. ``loaded`` is called with a server's name between its dump and its logs."""
     stop = Event()
 
-    def replace(recovery: Recovery) -> None:
+    def replace(recovery: RestorePlan) -> None:
         server, name = servers[recovery.server], recovery.server
 
         def reading(content: Content) -> Iterator[bytes]:
             return until_stopped(read(place, key, content), stop)
 
-        progress(Step(name, "setting aside the old tables"))
-        server.load(counted(reading(recovery.dump), progress, Step(name, "loading", 0, recovery.dump.size_bytes)))
+        progress(BackupStep(name, "setting aside the old tables"))
+        server.load(counted(reading(recovery.dump), progress, BackupStep(name, "loading", 0, recovery.dump.size_bytes)))
         loaded(name)
         if recovery.position and recovery.logs:
-            step = Step(name, "replaying binary logs")
+            step = BackupStep(name, "replaying binary logs")
             server.replay(
                 {log: reading(content) for log, content in recovery.logs},
                 recovery.position,
                 recovery.before_s,
                 lambda statements: counted(until_stopped(statements, stop), progress, step),
             )
-        progress(Step(name, ""))
+        progress(BackupStep(name, ""))
 
     at_once(replace, recoveries, stop)
 
 
 def restore(
-    recoveries: Sequence[Recovery],
+    recoveries: Sequence[RestorePlan],
     servers: Mapping[str, DumpClient],
-    place: Place,
+    place: BackupLocation,
     key: BackupKey,
     *,
     loaded: Callable[[str], None] = lambda _: None,

@@ -10,11 +10,11 @@ from sim.documented.backup.backing_up import LogGapError, back_up
 from sim.documented.backup.catalogue import read_catalogue
 from sim.documented.backup.keys import BackupKey
 from sim.documented.backup.manifest import Manifest
-from sim.documented.backup.places import Place
+from sim.documented.backup.places import BackupLocation
 from sim.errors import BadInput, SimError
 from sim.servers.protocols.dump_protocol import DumpClient
 
-Find = Callable[[], tuple[Sequence[DumpClient], Place]]
+Find = Callable[[], tuple[Sequence[DumpClient], BackupLocation]]
 """Finds the servers and the place again for each backup: either may have been restarted or emptied meanwhile."""
 
 
@@ -51,7 +51,13 @@ def scheduled_backups(
 
 
 def _back_up_what_is_due(
-    servers: Sequence[DumpClient], place: Place, key: BackupKey, clock: Clock, *, schedule: Schedule, stack: str
+    servers: Sequence[DumpClient],
+    place: BackupLocation,
+    key: BackupKey,
+    clock: Clock,
+    *,
+    schedule: Schedule,
+    stack: str,
 ) -> Manifest | None:
     """What is due follows from the backups that exist, so a schedule that is started again just continues."""
     catalogue = read_catalogue(place, key).of_stack(stack)

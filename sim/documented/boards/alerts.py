@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from sim.documented.boards.model import Limit, Panel, Query
+from sim.documented.boards.model import Panel, PanelThreshold, Query
 from sim.documented.boards.units import units_of
 from sim.support.quantities import format_duration
 from sim.topology.metrics import target_of
@@ -41,11 +41,11 @@ def _target(rule: AlertRule) -> str:
     return next(filter(None, map(target_of, metrics)), _SERVICES)
 
 
-def _limit(condition: Condition) -> Limit:
+def _limit(condition: Condition) -> PanelThreshold:
     """An alert on one value, such as ``up == 0``, is about a flag: whatever is greater is good."""
     if condition.operator == "==":
-        return Limit(condition.threshold + 1, below=True)
-    return Limit(condition.threshold, below=condition.operator in {"<", "<="})
+        return PanelThreshold(condition.threshold + 1, below=True)
+    return PanelThreshold(condition.threshold, below=condition.operator in {"<", "<="})
 
 
 def _worst(condition: Condition, name: str) -> Query:

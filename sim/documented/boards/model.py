@@ -18,7 +18,7 @@ class Query:
 
 
 @dataclass(frozen=True, slots=True)
-class Limit:
+class PanelThreshold:
     """Values from here on are shown in red; with ``below`` those that are smaller."""
 
     value: float
@@ -33,7 +33,7 @@ class Panel:
     description: str
     unit: Unit
     queries: tuple[Query, ...]
-    limit: Limit | None = None
+    limit: PanelThreshold | None = None
     latest: bool = False
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sim.documented.boards.alerts import alert_panels
-from sim.documented.boards.model import Board, Limit, Panel, Query, Variable
+from sim.documented.boards.model import Board, Panel, PanelThreshold, Query, Variable
 from sim.topology.model import Topology
 
 _RATE = "[$__rate_interval]"
@@ -28,7 +28,7 @@ def broker(topology: Topology) -> Board:
                 "Nodes of the cluster that are up. Quorum queues need a majority.",
                 "none",
                 (Query("count(rabbitmq_identity_info)", "nodes"),),
-                Limit(topology.broker.replicas, below=True),
+                PanelThreshold(topology.broker.replicas, below=True),
             ),
             Panel(
                 "Messages in queues",
@@ -70,7 +70,7 @@ def broker(topology: Topology) -> Board:
                         "{{pod}}",
                     ),
                 ),
-                Limit(1),
+                PanelThreshold(1),
             ),
             Panel(
                 "Disk space left",
@@ -82,7 +82,7 @@ def broker(topology: Topology) -> Board:
                         "{{pod}}",
                     ),
                 ),
-                Limit(0, below=True),
+                PanelThreshold(0, below=True),
             ),
             Panel(
                 "Connections and channels",
@@ -121,7 +121,7 @@ def databases(topology: Topology) -> Board:
                         "{{instance}}",
                     ),
                 ),
-                Limit(_NEARLY_FULL),
+                PanelThreshold(_NEARLY_FULL),
             ),
             Panel(
                 "Statements in progress",
@@ -169,7 +169,7 @@ def infrastructure(topology: Topology) -> Board:
                 "Share of each scrape job's targets that are up. The others provide no metrics.",
                 "percentunit",
                 (Query("sum by (job) (up) / count by (job) (up)", "{{job}}"),),
-                Limit(1, below=True),
+                PanelThreshold(1, below=True),
             ),
             Panel(
                 "Processor time",
@@ -181,7 +181,7 @@ def infrastructure(topology: Topology) -> Board:
                         "{{instance}}",
                     ),
                 ),
-                Limit(_NEARLY_FULL),
+                PanelThreshold(_NEARLY_FULL),
             ),
             Panel(
                 "Disk space in use",
@@ -193,7 +193,7 @@ def infrastructure(topology: Topology) -> Board:
                         "{{instance}}",
                     ),
                 ),
-                Limit(_NEARLY_FULL),
+                PanelThreshold(_NEARLY_FULL),
             ),
             Panel(
                 "Disks at work",
@@ -205,7 +205,7 @@ def infrastructure(topology: Topology) -> Board:
                         "{{instance}}",
                     ),
                 ),
-                Limit(_NEARLY_FULL),
+                PanelThreshold(_NEARLY_FULL),
             ),
             Panel(
                 "Notifications that failed",

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sim.documented.boards.alerts import alert_panels
-from sim.documented.boards.model import Board, Limit, Panel, Query, Variable
+from sim.documented.boards.model import Board, Panel, PanelThreshold, Query, Variable
 from sim.documented.boards.rates import rate_from_zero
 from sim.services.contract.signals import GATEWAY_SIGNALS, LATENCY, SATURATION, SERVICE_SIGNALS, TRAFFIC
 from sim.topology.model import Topology
@@ -35,7 +35,7 @@ def overview(topology: Topology) -> Board:
                 "Alerts that are firing now; the dashboards below have a panel for each.",
                 "none",
                 (Query('count(ALERTS{alertstate="firing"}) or vector(0)', "alerts"),),
-                Limit(1),
+                PanelThreshold(1),
                 latest=True,
             ),
             Panel(
@@ -50,7 +50,7 @@ def overview(topology: Topology) -> Board:
                 "Share of requests answered with a 5xx status. The limit is the gateway's objective.",
                 "percentunit",
                 (Query(f"(sum({failures}) or vector(0)) / {all_requests}", "failed"),),
-                Limit(promised.error_share),
+                PanelThreshold(promised.error_share),
                 latest=True,
             ),
             Panel(
@@ -58,7 +58,7 @@ def overview(topology: Topology) -> Board:
                 "Share of all scraped servers and exporters that are up.",
                 "percentunit",
                 (Query("sum(up) / count(up)", "up"),),
-                Limit(1, below=True),
+                PanelThreshold(1, below=True),
                 latest=True,
             ),
             Panel(
@@ -77,7 +77,7 @@ def overview(topology: Topology) -> Board:
                         f"{{{{{_CALLED}}}}}",
                     ),
                 ),
-                Limit(promised.error_share),
+                PanelThreshold(promised.error_share),
             ),
             Panel(
                 "Time to answer by service",
@@ -89,14 +89,14 @@ def overview(topology: Topology) -> Board:
                         f"{{{{{_CALLED}}}}}",
                     ),
                 ),
-                Limit(promised.p99_s),
+                PanelThreshold(promised.p99_s),
             ),
             Panel(
                 "Requests in progress",
                 "Requests that wait for a service. They pile up when it gets slow.",
                 "none",
                 (Query(f"{by_service} ({waiting})", f"{{{{{_CALLED}}}}}"),),
-                Limit(topology.gateway.max_in_flight),
+                PanelThreshold(topology.gateway.max_in_flight),
             ),
             *alert_panels(topology, "microservices"),
         ),
@@ -135,7 +135,7 @@ def services(topology: Topology) -> Board:
                         "{{service}}",
                     ),
                 ),
-                Limit(promised.error_share),
+                PanelThreshold(promised.error_share),
             ),
             Panel(
                 "Time to answer",
@@ -148,7 +148,7 @@ def services(topology: Topology) -> Board:
                     )
                     for share, name in ((0.5, "median"), (0.99, "99 %"))
                 ),
-                Limit(promised.p99_s),
+                PanelThreshold(promised.p99_s),
             ),
             Panel(
                 "Requests in progress",
@@ -161,7 +161,7 @@ def services(topology: Topology) -> Board:
                 "Share of the service's pods that Prometheus can scrape.",
                 "percentunit",
                 (Query(f"sum by (service) (up{of_it}) / count by (service) (up{of_it})", "{{service}}"),),
-                Limit(1, below=True),
+                PanelThreshold(1, below=True),
             ),
             Panel(
                 "Restarts in 15 minutes",
@@ -173,7 +173,7 @@ def services(topology: Topology) -> Board:
                         "{{pod}}",
                     ),
                 ),
-                Limit(1),
+                PanelThreshold(1),
             ),
         ),
     )

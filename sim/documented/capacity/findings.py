@@ -6,13 +6,13 @@ import math
 from dataclasses import dataclass
 from enum import StrEnum
 
-from sim.documented.capacity.forecast import Forecast, Platform
+from sim.documented.capacity.forecast import CapacityModel, Forecast
 
 _HALVINGS = 40
 _WORTH_SAYING = 1.0001
 
 
-class Kind(StrEnum):
+class CapacityProblem(StrEnum):
     UNREACHABLE = "unreachable maximum"
     NEVER_ACTS = "autoscaler never acts"
     LIMITING = "maximum too low"
@@ -24,15 +24,15 @@ class Kind(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class CapacityFinding:
     """``names`` are the deployments to which the sentence applies."""
 
-    kind: Kind
+    kind: CapacityProblem
     names: tuple[str, ...]
     text: str
 
 
-def findings(platform: Platform, forecast: Forecast, p99_bound_s: float) -> tuple[Finding, ...]:
+def findings(platform: CapacityModel, forecast: Forecast, p99_bound_s: float) -> tuple[CapacityFinding, ...]:
     """The findings by importance: unknown costs, what limits the platform, useless maxima, idle deployments."""
     found = [
         *unmeasured(platform),
@@ -43,38 +43,42 @@ def findings(platform: Platform, forecast: Forecast, p99_bound_s: float) -> tupl
     ]
     idle = tuple(row.deployment.name for row in forecast.rows if row.deployment.autoscaler and row.is_idle)
     if idle:
-        found.append(Finding(Kind.NO_TRAFFIC, idle, "receives no requests in this mix, so its capacity is unknown"))
+        found.append(
+            CapacityFinding(
+                CapacityProblem.NO_TRAFFIC, idle, "receives no requests in this mix, so its capacity is unknown"
+            )
+        )
     return tuple(found)
 
 
-def unmeasured(platform: Platform) -> list[Finding]:
+def unmeasured(platform: CapacityModel) -> list[CapacityFinding]:
     """Deployments that were added or renamed after the calibration."""
     costs = platform.calibration.cpu_s()
     names = tuple(name for name in platform.deployments if name not in costs)
     text = "may saturate sooner than all others: the calibration has no cost by that name (sim capacity --calibrate)"
-    return [Finding(Kind.UNMEASURED, names, text)] if names else []
+    return [CapacityFinding(CapacityProblem.UNMEASURED, names, text)] if names else []
 
 
-def _stops(platform: Platform, forecast: Forecast) -> list[Finding]:
+def _stops(platform: CapacityModel, forecast: Forecast) -> list[CapacityFinding]:
     row = forecast.row(forecast.bottleneck)
     deployment, ceiling = row.deployment, forecast.ceiling_per_s
     if math.isinf(ceiling):
         return []
     if deployment.autoscaler:
         text = f"saturates first, at {ceiling:.0f} requests/s with all its {deployment.most_pods} pods"
-        kind = Kind.LIMITING
+        kind = CapacityProblem.LIMITING
     else:
         pods = "its one pod" if deployment.pods == 1 else f"its {deployment.pods} pods"
         text = f"saturates first, at {ceiling:.0f} requests/s: nothing scales {pods} of {deployment.pod_cores:g} cores"
-        kind = Kind.SINGLE
+        kind = CapacityProblem.SINGLE
     if forecast.rate_per_s * _WORTH_SAYING > ceiling:
         needed = platform.load(deployment.name, deployment.most_pods)
         cores = forecast.rate_per_s * needed.cpu_s + needed.idle_cores
         text += f"; {forecast.rate_per_s:.0f}/s need {cores:.1f} cores of it"
-    return [Finding(kind, (deployment.name,), text)]
+    return [CapacityFinding(kind, (deployment.name,), text)]
 
 
-def _limits(platform: Platform, forecast: Forecast, p99_bound_s: float) -> list[Finding]:
+def _limits(platform: CapacityModel, forecast: Forecast, p99_bound_s: float) -> list[CapacityFinding]:
     """CPU limits below one core make every single request slow, even without any load."""
     alone = platform.at_most().latency(0.0)
     if alone.p99_s <= p99_bound_s:
@@ -83,10 +87,10 @@ def _limits(platform: Platform, forecast: Forecast, p99_bound_s: float) -> list[
     names = tuple(r.deployment.name for r in slow[:3])
     promised = f"{1000 * p99_bound_s:.0f} ms is the objective"
     text = f"a single request takes {1000 * alone.p99_s:.0f} ms (p99) under these CPU limits; {promised}"
-    return [Finding(Kind.LIMIT, names, text)]
+    return [CapacityFinding(CapacityProblem.LIMIT, names, text)]
 
 
-def _maxima(platform: Platform, forecast: Forecast) -> list[Finding]:
+def _maxima(platform: CapacityModel, forecast: Forecast) -> list[CapacityFinding]:
     """The number of pods that each autoscaler reaches when the platform saturates."""
     ceiling = forecast.ceiling_per_s
     if math.isinf(ceiling):
@@ -106,15 +110,15 @@ def _maxima(platform: Platform, forecast: Forecast) -> list[Finding]:
                 f"has {pods} of at most {deployment.most_pods} pods when {forecast.bottleneck} saturates;"
                 f" the maximum would take {reached:.0f} requests/s"
             )
-            found.append(Finding(Kind.UNREACHABLE, (deployment.name,), text))
+            found.append(CapacityFinding(CapacityProblem.UNREACHABLE, (deployment.name,), text))
     if never:
         theirs = "its maximum is" if len(never) == 1 else "their maxima are"
         text = f"still at the minimum when {forecast.bottleneck} saturates: {theirs} pointless"
-        found.append(Finding(Kind.NEVER_ACTS, tuple(never), text))
+        found.append(CapacityFinding(CapacityProblem.NEVER_ACTS, tuple(never), text))
     return found
 
 
-def _rate_of_maximum(platform: Platform, name: str) -> float:
+def _rate_of_maximum(platform: CapacityModel, name: str) -> float:
     """The lowest rate at which the autoscaler reaches its maximum."""
     most = platform.deployments[name].most_pods
     low, high = 0.0, 2 * platform.load(name, most).ceiling_per_s()
@@ -124,7 +128,7 @@ def _rate_of_maximum(platform: Platform, name: str) -> float:
     return high
 
 
-def _memory(platform: Platform) -> list[Finding]:
+def _memory(platform: CapacityModel) -> list[CapacityFinding]:
     """Idle memory usage above the autoscaler's target: it adds pods, but each new pod uses as much memory."""
     found = []
     for name, deployment in platform.deployments.items():
@@ -132,8 +136,8 @@ def _memory(platform: Platform) -> list[Finding]:
         requested = deployment.request_memory_bytes
         if limit and used > limit:
             text = f"uses {used / 2**20:.0f} MiB when idle, {limit / 2**20:.0f} MiB is the limit: it is OOMKilled"
-            found.append(Finding(Kind.MEMORY, (name,), text))
+            found.append(CapacityFinding(CapacityProblem.MEMORY, (name,), text))
         elif requested and platform.pods_at(name, 0.0) > deployment.pods:
             text = f"uses {100 * used / requested:.0f} % of its memory when idle: it scales to its maximum without load"
-            found.append(Finding(Kind.MEMORY, (name,), text))
+            found.append(CapacityFinding(CapacityProblem.MEMORY, (name,), text))
     return found

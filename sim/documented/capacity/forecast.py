@@ -6,13 +6,13 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from sim.documented.capacity.calibration import Calibration, Latency
-from sim.documented.capacity.network import Load, Network
+from sim.documented.capacity.network import Network, StationLoad
 from sim.documented.capacity.scaling import settled_pods
 from sim.documented.capacity.stations import Deployment, Station
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class ForecastRow:
     """One deployment at this rate: ``pods`` after autoscaling; ``ceiling_per_s`` with its maximum of pods.
 
     ``is_idle``: it was measured, and requests cost it nothing.
@@ -28,7 +28,7 @@ class Row:
 
 
 @dataclass(frozen=True, slots=True)
-class Cluster:
+class ClusterResources:
     """The total requests and limits of all pods."""
 
     pods: int
@@ -43,24 +43,24 @@ class Forecast:
     """``sustained_per_s`` is the highest rate within the latency objective, with all autoscalers at their maximum."""
 
     rate_per_s: float
-    rows: tuple[Row, ...]
+    rows: tuple[ForecastRow, ...]
     latency: Latency
     bottleneck: str
     ceiling_per_s: float
     sustained_per_s: float
-    cluster: Cluster
+    cluster: ClusterResources
 
     @property
     def overrun(self) -> tuple[str, ...]:
         """Deployments that cannot handle the rate."""
         return tuple(r.deployment.name for r in self.rows if r.utilisation >= 1)
 
-    def row(self, name: str) -> Row:
+    def row(self, name: str) -> ForecastRow:
         return next(r for r in self.rows if r.deployment.name == name)
 
 
 @dataclass(frozen=True, slots=True)
-class Platform:
+class CapacityModel:
     """The deployments, and the cost of an average request for each."""
 
     deployments: Mapping[str, Deployment]
@@ -72,11 +72,11 @@ class Platform:
         idle_cores = measured.idle_cores.get(name, 0.0)
         return settled_pods(deployment, busy_cores, idle_cores, measured.memory_bytes.get(name, 0))
 
-    def load(self, name: str, pods: int) -> Load:
+    def load(self, name: str, pods: int) -> StationLoad:
         deployment = self.deployments[name]
         cores = deployment.pod_cores
         idle_cores = pods * self.calibration.idle_cores.get(name, 0.0)
-        return Load(Station.of(cores, pods), self.calibration.cpu_s().get(name, 0.0), idle_cores)
+        return StationLoad(Station.of(cores, pods), self.calibration.cpu_s().get(name, 0.0), idle_cores)
 
     def network(self, pods: Mapping[str, int]) -> Network:
         return Network({name: self.load(name, pods[name]) for name in self.deployments}, self.calibration.latency)
@@ -99,9 +99,9 @@ class Platform:
             cluster=self._cluster(pods),
         )
 
-    def _row(self, name: str, pods: int, network: Network, at_most: Network, rate_per_s: float) -> Row:
+    def _row(self, name: str, pods: int, network: Network, at_most: Network, rate_per_s: float) -> ForecastRow:
         load = network.loads[name]
-        return Row(
+        return ForecastRow(
             deployment=self.deployments[name],
             pods=pods,
             cpu_s=load.cpu_s,
@@ -111,9 +111,9 @@ class Platform:
             is_idle=self.calibration.cpu_s().get(name) == 0,
         )
 
-    def _cluster(self, pods: Mapping[str, int]) -> Cluster:
+    def _cluster(self, pods: Mapping[str, int]) -> ClusterResources:
         counted = [(self.deployments[name], count) for name, count in pods.items()]
-        return Cluster(
+        return ClusterResources(
             pods=sum(pods.values()),
             request_cores=sum(d.request_cores * n for d, n in counted),
             request_memory_bytes=sum(d.request_memory_bytes * n for d, n in counted),

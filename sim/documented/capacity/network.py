@@ -19,7 +19,7 @@ _HALVINGS = 50
 
 
 @dataclass(frozen=True, slots=True)
-class Load:
+class StationLoad:
     """The CPU seconds that one request costs a station, and the cores that are busy without requests.
 
     ``cpu_s`` is the cost without other load. ``efficiency_slope``: with each additional request per second, the
@@ -63,7 +63,7 @@ class Network:
     many times, and the work they trigger afterwards delays others.
     """
 
-    loads: Mapping[str, Load]
+    loads: Mapping[str, StationLoad]
     base: Latency
     unevenness: float = 1.0
 

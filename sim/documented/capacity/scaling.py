@@ -6,7 +6,7 @@ import functools
 import math
 
 from sim.documented.autoscaling.controller import Controller
-from sim.documented.autoscaling.model import CPU, MEMORY, Pod, Spec, Target, Timing, Usage
+from sim.documented.autoscaling.model import CPU, MEMORY, ScaledPod, Spec, Timing, Usage, UtilizationTarget
 from sim.documented.capacity.stations import Deployment
 from sim.topology.model import Autoscaler
 
@@ -16,7 +16,7 @@ _LONG_AGO_S = -3600.0
 
 def spec_of(row: Autoscaler) -> Spec:
     """One row of the document's autoscaling table (section 12), which gives no ``behavior``."""
-    targets = (Target(CPU, row.cpu_percent), Target(MEMORY, row.memory_percent))
+    targets = (UtilizationTarget(CPU, row.cpu_percent), UtilizationTarget(MEMORY, row.memory_percent))
     return Spec(row.min_replicas, row.max_replicas, targets)
 
 
@@ -43,7 +43,9 @@ def _settled(deployment: Deployment, busy_milli: int, idle_milli: int, memory_by
             break
         before = pods
         now_s = sync * timing.sync_s
-        named = [Pod(f"pod-{i}", requests, started_s=_LONG_AGO_S, ready_changed_s=_LONG_AGO_S) for i in range(pods)]
+        named = [
+            ScaledPod(f"pod-{i}", requests, started_s=_LONG_AGO_S, ready_changed_s=_LONG_AGO_S) for i in range(pods)
+        ]
         cpu = Usage(min(most_milli, busy_milli // pods + idle_milli), now_s)
         memory = Usage(1000 * memory_bytes, now_s)
         seen = {CPU: {p.name: cpu for p in named}, MEMORY: {p.name: memory for p in named}}

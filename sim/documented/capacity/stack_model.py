@@ -13,7 +13,7 @@ from sim.checks.statistics.load_history import loads
 from sim.checks.statistics.load_steps import STEP
 from sim.documented.capacity.calibration import Calibration, Latency, Visit
 from sim.documented.capacity.demands import BEYOND, Demands, Level, TooLittleError, demands_of, levels_of
-from sim.documented.capacity.network import Load, Network
+from sim.documented.capacity.network import Network, StationLoad
 from sim.documented.capacity.stations import Station
 from sim.history import Observation, Outcome, only
 
@@ -124,7 +124,7 @@ def _network(
     demands: Demands, idle_cores: Mapping[str, float], limits: Sequence[Observation], cores: int, base: Latency
 ) -> Network:
     whole = float(cores) or math.inf
-    loads: dict[str, Load] = {}
+    loads: dict[str, StationLoad] = {}
     for o in limits:
         name, pods = str(o.detail["deployment"]), int(o.detail["pods"])
         each = min(float(o.detail["threads"]), float(o.detail["limit_cores"]) or whole, whole)
@@ -135,9 +135,9 @@ def _network(
     return Network(loads, base)
 
 
-def _load(station: Station, demands: Demands, share: float, idle_cores: float) -> Load:
+def _load(station: Station, demands: Demands, share: float, idle_cores: float) -> StationLoad:
     cpu_s = share * demands.whole_cpu_s
-    return Load(station, cpu_s, idle_cores, demands.efficiency_slope, cpu_s / demands.most_efficiency)
+    return StationLoad(station, cpu_s, idle_cores, demands.efficiency_slope, cpu_s / demands.most_efficiency)
 
 
 def _carried(level: Mapping[str, Any]) -> bool:

@@ -15,7 +15,7 @@ from collections.abc import Callable, Mapping, Sequence
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.outages import outages
-from sim.documented.checks.intents import is_owed
+from sim.documented.checks.intents import is_required
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.topology.model import AlertRoute, Topology
@@ -53,7 +53,7 @@ def judge_alerted(alert: str, *, clears: bool = True, shown: Shown | None = None
             # An alert that goes on firing is not notified again.
             if status != FIRING or not _fired_before(seen, alert):
                 missed += _check_channels(seen, route, alert, status, findings)
-        if is_owed(ops.NOTIFIED, {ops.NOTIFIED}, seen):
+        if is_required(ops.NOTIFIED, {ops.NOTIFIED}, seen):
             _check_sent_once(seen, route, alert, findings)
         findings.numbers["lost"] = float(missed)
         findings.numbers["rpo_ms"] = 0.0
@@ -128,7 +128,7 @@ def _route(topology: Topology, alert: str) -> AlertRoute:
 
 def _check_channels(seen: Sequence[Observation], route: AlertRoute, alert: str, status: str, findings: Findings) -> int:
     """Returns 1 if a documented channel received no notification."""
-    recorded = [o for o in _about(seen, ops.TOLD, alert) if o.detail.get("status") == status]
+    recorded = [o for o in _about(seen, ops.NOTIFICATION, alert) if o.detail.get("status") == status]
     if not recorded or recorded[-1].outcome is Outcome.INDETERMINATE:
         findings.inconclusive.append(f"the notifications that {alert} is {status} were not observed")
         return 0

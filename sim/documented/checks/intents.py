@@ -12,6 +12,6 @@ from sim.checks import operations as ops
 from sim.history import Observation, only
 
 
-def is_owed(name: str, added: Collection[str], observations: Iterable[Observation]) -> bool:
+def is_required(name: str, added: Collection[str], observations: Iterable[Observation]) -> bool:
     """Whether a history must contain an answer for ``name``; ``added`` lists what the first version did not ask."""
     return name not in added or any(name in o.detail.get("tries", ()) for o in only(observations, ops.INTENT))

@@ -14,7 +14,7 @@ from typing import Any
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings, first_and_count, may_have_timed_out
-from sim.documented.checks.intents import is_owed
+from sim.documented.checks.intents import is_required
 from sim.history import Observation, only
 from sim.scenario import Evidence
 from sim.verdict import Verdict, failed, passed, unknown
@@ -59,7 +59,7 @@ class AtMost:
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class JourneyStep:
     """One request and its expected response.
 
     ``who`` is an actor's name, empty for an anonymous client. ``{name}`` in ``path``, ``body`` and ``shows`` stands for
@@ -120,7 +120,7 @@ def found(document: Any, place: str) -> Any:
     return here
 
 
-def differences(step: Step, seen: Mapping[str, Any], memory: Mapping[str, Any]) -> list[str]:
+def differences(step: JourneyStep, seen: Mapping[str, Any], memory: Mapping[str, Any]) -> list[str]:
     """Each place where the response differs from the expected values."""
     lines: list[str] = []
     for place, wanted in step.shows.items():
@@ -137,7 +137,7 @@ def differences(step: Step, seen: Mapping[str, Any], memory: Mapping[str, Any]) 
 
 
 def judge_journey(
-    steps: Sequence[Step], holds: str, unnamed: Mapping[str, Any] | None = None
+    steps: Sequence[JourneyStep], holds: str, unnamed: Mapping[str, Any] | None = None
 ) -> Callable[[Evidence], Verdict]:
     """PASS when every step got its expected response.
 
@@ -150,11 +150,13 @@ def judge_journey(
         memory = {name: value for o in only(evidence.observations, ops.NAMES) for name, value in o.detail.items()}
         if memory:
             memory = {**(unnamed or {}), **memory}
-        owed = [step for step in steps if step.name in answers or is_owed(step.name, added, evidence.observations)]
+        required = [
+            step for step in steps if step.name in answers or is_required(step.name, added, evidence.observations)
+        ]
         findings, follows_a_delay = Findings.of(evidence), False
         failures, inconclusive, successes = findings.failures, findings.inconclusive, list[str]()
         places = {_FAILED: failures, _INCONCLUSIVE: inconclusive, _PASSED: successes}
-        for step in owed:
+        for step in required:
             answer = answers.get(step.name)
             if answer is None:
                 inconclusive.append(f"{step.name}: not tried")
@@ -168,7 +170,7 @@ def judge_journey(
                 inconclusive.append(line)
             else:
                 places[place].append(line)
-        numbers = {"steps": float(len(owed)), "as_they_must_be": float(len(successes))}
+        numbers = {"steps": float(len(required)), "as_they_must_be": float(len(successes))}
         latencies_s = [float(o.detail["latency_s"]) for o in answers.values() if o.detail.get("latency_s")]
         if latencies_s:
             numbers["slowest_ms"] = round(1000 * max(latencies_s), 1)
@@ -182,7 +184,7 @@ def judge_journey(
     return judge
 
 
-def _is_excused(step: Step, answer: Observation, line: str, findings: Findings) -> bool:
+def _is_excused(step: JourneyStep, answer: Observation, line: str, findings: Findings) -> bool:
     """Whether a step timed out, or waited in vain for an effect, while something outside the run kept it waiting."""
     waited_s = step.within_s + answer.detail.get("latency_s", 0.0)
     awaits_an_effect = bool(step.within_s) and answer.detail.get("status", 0) < _SERVER_ERROR
@@ -191,7 +193,7 @@ def _is_excused(step: Step, answer: Observation, line: str, findings: Findings) 
     return may_be_late and not findings.outlasts_contention(*wait_s) and findings.excuse(line, *wait_s)
 
 
-def _check(step: Step, answer: Observation, memory: Mapping[str, Any]) -> tuple[str, str]:
+def _check(step: JourneyStep, answer: Observation, memory: Mapping[str, Any]) -> tuple[str, str]:
     """The result of one step, with its explanation."""
     status, detail = int(answer.detail.get("status", 0)), answer.detail
     if status == 0:

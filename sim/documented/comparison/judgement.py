@@ -14,8 +14,8 @@ from dataclasses import dataclass, replace
 
 from sim.checks.statistics.ratios import Ratio, free_ratio, paired_ratio
 from sim.documented.comparison.metrics import NEIGHBOUR, Better, asked_merit, merit
-from sim.documented.comparison.model import Call, Change, Comparison, Question, VerdictChange
-from sim.documented.comparison.runs import Build, Repeat, differing_conditions, interleaved
+from sim.documented.comparison.model import Call, Comparison, ComparisonRequest, FigureChange, VerdictChange
+from sim.documented.comparison.runs import ComparedBuild, Repeat, differing_conditions, interleaved
 from sim.documented.comparison.single_run_noise import ratio_within
 from sim.errors import BadInput
 from sim.verdict import Status
@@ -34,14 +34,14 @@ _LATENESS, _LATE_BOUND_MS = "generator_late_p99_ms", 100.0
 class _Sides:
     """The data that all figures of a comparison share."""
 
-    before: Build
-    after: Build
-    question: Question
+    before: ComparedBuild
+    after: ComparedBuild
+    question: ComparisonRequest
     confidence: float
     conditions: tuple[str, ...]
 
 
-def compare(before: Build, after: Build, question: Question) -> Comparison:
+def compare(before: ComparedBuild, after: ComparedBuild, question: ComparisonRequest) -> Comparison:
     """The same runs always give the same result. Raises BadInput when they have no scenario in common."""
     names = _common_scenarios(before, after, question)
     figures = [(name, metric) for name in names for metric in _metrics(before, after, name, question)]
@@ -64,7 +64,7 @@ def compare(before: Build, after: Build, question: Question) -> Comparison:
     )
 
 
-def _common_scenarios(before: Build, after: Build, question: Question) -> list[str]:
+def _common_scenarios(before: ComparedBuild, after: ComparedBuild, question: ComparisonRequest) -> list[str]:
     sides = [{r.name for repeat in build.repeats for r in repeat.record.scenarios} for build in (before, after)]
     common = sides[0] & sides[1]
     wanted = [name for name in question.scenarios if name not in common]
@@ -74,7 +74,7 @@ def _common_scenarios(before: Build, after: Build, question: Question) -> list[s
     return sorted(question.scenarios or common)
 
 
-def _metrics(before: Build, after: Build, scenario: str, question: Question) -> list[str]:
+def _metrics(before: ComparedBuild, after: ComparedBuild, scenario: str, question: ComparisonRequest) -> list[str]:
     """The figures of either build, so that a missing one is not overlooked."""
     named = {n for build in (before, after) for r in build.results(scenario) for n in r.numbers}
     if question.metrics:
@@ -82,15 +82,17 @@ def _metrics(before: Build, after: Build, scenario: str, question: Question) -> 
     return sorted(name for name in named if merit(name) is not None)
 
 
-def _numbers(build: Build, scenarios: Sequence[str]) -> list[str]:
+def _numbers(build: ComparedBuild, scenarios: Sequence[str]) -> list[str]:
     return sorted({n for name in scenarios for r in build.results(name) for n in r.numbers})
 
 
-def _change(sides: _Sides, scenario: str, metric: str) -> Change:
+def _change(sides: _Sides, scenario: str, metric: str) -> FigureChange:
     seen = _measured(sides, scenario, metric)
     old, new = tuple(one.value for one in seen.before), tuple(one.value for one in seen.after)
     better = merit(metric) or asked_merit(metric)
-    found = Change(scenario, metric, better, old, new, Call.INCONCLUSIVE, "", repeats_needed=None, beside=seen.beside)
+    found = FigureChange(
+        scenario, metric, better, old, new, Call.INCONCLUSIVE, "", repeats_needed=None, beside=seen.beside
+    )
     if not old or not new:
         return replace(found, why=f"measured in {len(old)} runs before and in {len(new)} after")
     if old == new and len(set(old)) == 1 and len(old) >= FEWEST_REPEATS and not sides.conditions:
@@ -162,7 +164,7 @@ def _figure(repeat: Repeat, scenario: str, metric: str) -> _Figure | None:
     return None if not found.neighbour and (starved or result.verdict is Status.UNKNOWN) else found
 
 
-def _called(found: Change, worse: Ratio, question: Question, repeats: int) -> Change:
+def _called(found: FigureChange, worse: Ratio, question: ComparisonRequest, repeats: int) -> FigureChange:
     if worse.lower > 1 and worse.value >= 1 + question.least_change:
         return replace(found, call=Call.REGRESSION, why="worse, beyond the noise between runs")
     if worse.upper < 1 and worse.value <= 1 / (1 + question.least_change):
@@ -174,7 +176,7 @@ def _called(found: Change, worse: Ratio, question: Question, repeats: int) -> Ch
     return replace(found, why=f"the noise could hide {percent}", repeats_needed=more)
 
 
-def _repeats_needed(worse: Ratio, question: Question, repeats: int) -> int | None:
+def _repeats_needed(worse: Ratio, question: ComparisonRequest, repeats: int) -> int | None:
     """How many more repeats would confirm a change of this size, if the noise shrinks with their square root."""
     seen, half = math.log(worse.value), math.log(worse.upper / worse.value)
     room = math.log(1 + question.must_see) - seen
@@ -186,7 +188,7 @@ def _repeats_needed(worse: Ratio, question: Question, repeats: int) -> int | Non
     return max(1, wanted - repeats) if wanted <= _MOST_REPEATS else None
 
 
-def _verdict_change(before: Build, after: Build, scenario: str) -> VerdictChange | None:
+def _verdict_change(before: ComparedBuild, after: ComparedBuild, scenario: str) -> VerdictChange | None:
     """None if no run failed on either side; whether a claim was shown is reported by the run itself."""
     old, new = before.results(scenario), after.results(scenario)
     failed = before.failures(scenario), after.failures(scenario)

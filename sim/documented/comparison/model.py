@@ -7,7 +7,7 @@ from enum import StrEnum
 
 from sim.checks.statistics.ratios import Ratio
 from sim.documented.comparison.metrics import Better
-from sim.documented.comparison.runs import Build
+from sim.documented.comparison.runs import ComparedBuild
 from sim.verdict import Status
 
 LEAST_CHANGE = 0.05
@@ -22,7 +22,7 @@ class Call(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class ComparisonRequest:
     """What to compare: which scenarios (default: all) and which figures (default: those that measure performance).
 
     Changes smaller than ``least_change`` are not reported; a change of ``must_see`` must be detected.
@@ -35,7 +35,7 @@ class Question:
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class FigureChange:
     """One figure of one scenario. ``worse`` is the ratio by which it got worse; 1.2 means by a fifth.
 
     ``beside``: compared as a multiple of the figure of an unchanged service; ``before`` and ``after`` are the measured
@@ -72,12 +72,12 @@ class VerdictChange:
 class Comparison:
     """``confidence`` is that of each figure's interval; ``conditions`` are differences other than the build."""
 
-    before: Build
-    after: Build
-    question: Question
+    before: ComparedBuild
+    after: ComparedBuild
+    question: ComparisonRequest
     paired: bool
     confidence: float
-    changes: tuple[Change, ...]
+    changes: tuple[FigureChange, ...]
     verdicts: tuple[VerdictChange, ...]
     conditions: tuple[str, ...]
 

@@ -41,7 +41,7 @@ class Repeat:
 
 
 @dataclass(frozen=True, slots=True)
-class Build:
+class ComparedBuild:
     """One side of a comparison: ``name`` as given, and its repeats in chronological order."""
 
     name: str
@@ -54,7 +54,7 @@ class Build:
         return sum(r.verdict is Status.FAIL for r in self.results(scenario))
 
 
-def read_build(path: Path) -> Build:
+def read_build(path: Path) -> ComparedBuild:
     """Raises BadInput when there is no run, or one cannot be read."""
     found = path.resolve()
     if not found.is_dir():
@@ -68,7 +68,7 @@ def read_build(path: Path) -> Build:
             next_step="sim run PATTERN --report DIR, several times, then give DIR",
         )
     repeats = sorted((Repeat(f, read_record(f / RECORD_FILE)) for f in folders), key=lambda r: (r.began, r.directory))
-    return Build(str(path), tuple(repeats))
+    return ComparedBuild(str(path), tuple(repeats))
 
 
 def run_folders(folder: Path) -> list[Path]:
@@ -85,7 +85,7 @@ def interleaved(before: Sequence[Repeat], after: Sequence[Repeat]) -> bool:
     return len(pairs) > 1 and all(in_turns)
 
 
-def differing_conditions(before: Build, after: Build) -> tuple[str, ...]:
+def differing_conditions(before: ComparedBuild, after: ComparedBuild) -> tuple[str, ...]:
     """Conditions other than the build that differ, in words; such a comparison would compare machines."""
     differing = []
     for what, of in (

@@ -15,7 +15,7 @@ from sim.documented.servers.rabbitmq.balanced import balancer_address, balancer_
 from sim.documented.topology.plan.draft import FIRST_FREE_HOST
 from sim.engine import labels
 from sim.policies.denials import Denial
-from sim.policies.objects import Cluster, Pod
+from sim.policies.objects import Pod, PolicyCluster
 from sim.stacks.network.pod_network import EnginePodNetwork
 from sim.stacks.network.policy_enforcement import PolicyEnforcer, replacing
 from sim.stacks.saved import active_faults
@@ -169,7 +169,7 @@ class StackNetworking:
             stack.close()
 
 
-def _cluster(plan: Plan) -> Cluster:
+def _cluster(plan: Plan) -> PolicyCluster:
     """The plan's pods and policies. The load balancer counts as the node: it forwards only this machine's clients."""
     cluster = cluster_of(plan)
     if not balancer_ports(plan):

@@ -20,7 +20,7 @@ from sim.servers.protocols.trace_protocol import Trace, in_tree_order, operation
 
 
 @dataclass(frozen=True, slots=True)
-class Span:
+class NestedSpan:
     """``depth`` is the number of calls above it; ``after_s`` is counted from the beginning of the trace."""
 
     depth: int
@@ -50,7 +50,7 @@ class FailedRequest:
     status: int
     duration_s: float
     trace_id: str
-    spans: tuple[Span, ...] = ()
+    spans: tuple[NestedSpan, ...] = ()
     untraced: str = ""
     lines: tuple[Line, ...] = ()
     left_out: int = 0
@@ -108,10 +108,10 @@ class Signals:
     missing: str = ""
 
 
-def spans_of(trace: Trace) -> tuple[Span, ...]:
+def spans_of(trace: Trace) -> tuple[NestedSpan, ...]:
     """The spans in tree order: each after its parent."""
     return tuple(
-        Span(
+        NestedSpan(
             depth=depth,
             service=span.service,
             operation=operation(span),

@@ -47,7 +47,7 @@ _ACTIVE: Final = 'ALERTS{alertstate=~"pending|firing"}'
 
 
 @dataclass(frozen=True, slots=True)
-class Watched:
+class MonitoredPeriod:
     """All panels with a limit, and all alerts, every ``step_s``. ``panels``: title of the board, panel, series."""
 
     panels: Sequence[tuple[str, Mapping[str, Any], Sequence[TimeSeries]]]
@@ -75,7 +75,7 @@ def record_signals(stack: StackUnderTest, topology: Topology, clock: Clock, hist
         history.append(as_observation(now_s, seen))
 
 
-def _ask(stack: StackUnderTest, topology: Topology, from_s: float, to_s: float) -> Watched | str:
+def _ask(stack: StackUnderTest, topology: Topology, from_s: float, to_s: float) -> MonitoredPeriod | str:
     """The answer of the first replica that gives one, else why there is none."""
     silence = _NO_PROMETHEUS
     for server in stack.plan.of_kind("prometheus"):
@@ -86,7 +86,7 @@ def _ask(stack: StackUnderTest, topology: Topology, from_s: float, to_s: float) 
     return silence
 
 
-def watch(server: MetricsServer, topology: Topology, from_s: float, to_s: float) -> Watched:
+def watch(server: MetricsServer, topology: Topology, from_s: float, to_s: float) -> MonitoredPeriod:
     """Query all panels and alerts between two Unix times. The end is an extra step, so the latest samples count."""
     step_s = max(_STEP_S, math.ceil((to_s - from_s) / _MOST_STEPS))
     from_s = to_s - step_s * math.ceil((to_s - from_s) / step_s)
@@ -101,7 +101,7 @@ def watch(server: MetricsServer, topology: Topology, from_s: float, to_s: float)
         ]
     of_machine = {job.name for job in topology.monitoring.prometheus.scrape_jobs if job.target == "node"}
     alerts = server.query_range(_ACTIVE, from_s, to_s, step_s)
-    return Watched(panels, [series for series in alerts if series[0].get("job") not in of_machine], step_s)
+    return MonitoredPeriod(panels, [series for series in alerts if series[0].get("job") not in of_machine], step_s)
 
 
 def signals_around(server: MetricsServer, topology: Topology, at_unix_s: float) -> Signals:
@@ -119,7 +119,7 @@ class _Window(NamedTuple):
     ended_s: float
 
 
-def signals(watched: Watched, topology: Topology, found: FailedRequests, zero_unix_s: float) -> Signals:
+def signals(watched: MonitoredPeriod, topology: Topology, found: FailedRequests, zero_unix_s: float) -> Signals:
     """What turned red, and which alerts became active, from the scenario's beginning on.
 
     Where nothing turned red: the panel of failed requests, as it was. ``zero_unix_s`` is when the run began.
@@ -169,7 +169,7 @@ def _seen(board: str, panel: Mapping[str, Any], series: Sequence[TimeSeries], wi
     return SeenPanel(board, drawn, kept, red=any(map(turned_red, ordered[:1])))
 
 
-def _became_active(watched: Watched, window: _Window) -> Mapping[str, tuple[str, float]]:
+def _became_active(watched: MonitoredPeriod, window: _Window) -> Mapping[str, tuple[str, float]]:
     """Alert → its furthest state (firing, else pending), and since when."""
     found: dict[str, tuple[str, float]] = {}
     for labels, points in sorted(watched.alerts, key=lambda series: series[0]["alertstate"], reverse=True):

@@ -15,12 +15,12 @@ _WIDTH = 120
 
 
 @dataclass(slots=True)
-class Entry:
+class CommentedEntry:
     """A key with a ``value``, or with entries ``below`` it. ``comments`` stand above it."""
 
     key: str
     value: object = None
-    below: list[Entry] = field(default_factory=list)
+    below: list[CommentedEntry] = field(default_factory=list)
     comments: list[str] = field(default_factory=list)
 
 
@@ -31,7 +31,7 @@ def comment_lines(text: str, indent: str = "") -> list[str]:
     )
 
 
-def yaml_lines(entries: Sequence[Entry], indent: str = "", *, item: bool = False) -> Iterator[str]:
+def yaml_lines(entries: Sequence[CommentedEntry], indent: str = "", *, item: bool = False) -> Iterator[str]:
     """An entry without a value and without entries is left out. The key ``-`` is an item of a list."""
     for entry in entries:
         if entry.value is None and not entry.below:

@@ -8,9 +8,9 @@ from dataclasses import dataclass, field, replace
 
 from sim.documented.first_topology.variables import kind_in, named_parts
 from sim.documented.first_topology.workloads import MIGRATES
-from sim.manifests.compose.part import Part
+from sim.manifests.compose.part import PlatformPart
 from sim.servers.discovered.container import parse_image
-from sim.servers.discovered.store import Section
+from sim.servers.discovered.store import TopologySection
 from sim.servers.stores import STORES
 
 _REPLACED = {
@@ -36,28 +36,28 @@ class Program:
     ``uses``: the servers by kind. ``calls``: the names of other programs. ``guesses``: what was not written.
     """
 
-    part: Part
+    part: PlatformPart
     speaks_http: bool
-    uses: dict[Section, Part] = field(default_factory=dict)
+    uses: dict[TopologySection, PlatformPart] = field(default_factory=dict)
     calls: list[str] = field(default_factory=list)
     guesses: list[str] = field(default_factory=list)
 
 
 @dataclass(frozen=True, slots=True)
-class Platform:
+class SortedParts:
     """The parts, sorted into programs and servers. ``left_out``: a part's name → why."""
 
     programs: Mapping[str, Program]
-    servers: tuple[Part, ...]
-    by_host: Mapping[str, Part]
+    servers: tuple[PlatformPart, ...]
+    by_host: Mapping[str, PlatformPart]
     left_out: Mapping[str, str]
 
 
-def url_name(part: Part) -> str:
+def url_name(part: PlatformPart) -> str:
     return f"{part.label.replace('-', '_').upper()}_URL"
 
 
-def link_parts(parts: Sequence[Part]) -> Platform:
+def link_parts(parts: Sequence[PlatformPart]) -> SortedParts:
     left_out = {part.name: why for part in parts if (why := _why_left_out(part))}
     kept = [part for part in parts if part.name not in left_out]
     by_host = {host: part for part in kept for host in part.hosts} | {part.name: part for part in kept}
@@ -74,10 +74,10 @@ def link_parts(parts: Sequence[Part]) -> Platform:
         if owner := next((program for program in programs.values() if _same_image(program.part, job)), None):
             owner.part = replace(owner.part, migration=(*job.command, *job.args))
             left_out[job.name] = f"it is the migration of {owner.part.name}"
-    return Platform(programs, servers, by_host, left_out)
+    return SortedParts(programs, servers, by_host, left_out)
 
 
-def _why_left_out(part: Part) -> str:
+def _why_left_out(part: PlatformPart) -> str:
     if part.profiles:
         return f"Compose starts it only with the profile {' or '.join(part.profiles)}"
     if part.runs_once or (_migrates(part) and MIGRATES in part.name):
@@ -89,15 +89,15 @@ def _why_left_out(part: Part) -> str:
     return next(replaced, "sim has its own monitoring" if image.endswith("exporter") else "")
 
 
-def _migrates(part: Part) -> bool:
+def _migrates(part: PlatformPart) -> bool:
     return MIGRATES in " ".join((*part.command, *part.args))
 
 
-def _same_image(one: Part, other: Part) -> bool:
+def _same_image(one: PlatformPart, other: PlatformPart) -> bool:
     return (one.image, one.build) == (other.image, other.build)
 
 
-def _program(part: Part, asked_at: int | None) -> Program:
+def _program(part: PlatformPart, asked_at: int | None) -> Program:
     other = None if part.build else _OTHER_SERVERS.get(parse_image(part.image).name)
     ports = part.ports or tuple(filter(None, [other or asked_at]))
     ports = tuple(sorted(ports, key=lambda port: port in _NOT_HTTP and "httpPath" not in part.readiness))
@@ -108,7 +108,7 @@ def _program(part: Part, asked_at: int | None) -> Program:
     return program
 
 
-def _link_unused(programs: Mapping[str, Program], servers: Sequence[Part]) -> None:
+def _link_unused(programs: Mapping[str, Program], servers: Sequence[PlatformPart]) -> None:
     """Host names are often in a program's source, where the files do not show them."""
     others = [program.part for program in programs.values() if program.part.ports and not program.speaks_http]
     users = [program for program in programs.values() if program.part not in others]
@@ -117,7 +117,7 @@ def _link_unused(programs: Mapping[str, Program], servers: Sequence[Part]) -> No
     for server in (server for server in (*servers, *others) if server.name not in used):
         # A database and a bucket have one owner, and orders-db is that of orders.
         owners = [user for user in users if server.label.startswith(f"{user.part.label}-")][-1:]
-        is_shared = server.kind not in {Section.DATABASE, Section.OBJECT_STORE} and len(users) <= _FEW
+        is_shared = server.kind not in {TopologySection.DATABASE, TopologySection.OBJECT_STORE} and len(users) <= _FEW
         for user in owners or (users if len(users) == 1 or is_shared else ()):
             if server.kind is None:
                 user.calls.append(server.name)
@@ -127,7 +127,10 @@ def _link_unused(programs: Mapping[str, Program], servers: Sequence[Part]) -> No
 
 
 def _link(
-    program: Program, programs: Mapping[str, Program], servers: Sequence[Part], by_host: Mapping[str, Part]
+    program: Program,
+    programs: Mapping[str, Program],
+    servers: Sequence[PlatformPart],
+    by_host: Mapping[str, PlatformPart],
 ) -> None:
     part = program.part
     named = [target for name, value in part.variables.items() for target, _ in named_parts(name, value, by_host)]

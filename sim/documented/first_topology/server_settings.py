@@ -7,7 +7,7 @@ import shlex
 from collections.abc import Iterator, Sequence
 
 from sim.documented.servers.redis.arguments import Arguments
-from sim.manifests.compose.part import Part, Variable
+from sim.manifests.compose.part import PlatformPart, Variable
 from sim.support.quantities import format_memory
 
 _HIDDEN = "…"
@@ -28,7 +28,7 @@ _KEPT_FOR_REDIS = re.compile(
 """The others may need files, peers or accounts that sim's Redis does not have."""
 
 
-def split_redis_arguments(server: Part) -> tuple[list[str], list[str]]:
+def split_redis_arguments(server: PlatformPart) -> tuple[list[str], list[str]]:
     """The arguments that ``cache.args`` can take, and the rest of its command."""
     words = [*server.command, *server.args]
     arguments = Arguments.of([word for word in words if word.strip() != "--"])
@@ -42,7 +42,7 @@ def split_redis_arguments(server: Part) -> tuple[list[str], list[str]]:
     return kept, rest
 
 
-def skipped_settings(server: Part, words: Sequence[str]) -> Iterator[str]:
+def skipped_settings(server: PlatformPart, words: Sequence[str]) -> Iterator[str]:
     """One line for each kind of setting that it has. ``words`` are those of its command that are not kept."""
     if words:
         yield f"{server.name}'s arguments: {without_secrets(words)}"

@@ -6,14 +6,19 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from sim.manifests.compose.part import Part, Variable
+from sim.manifests.compose.part import PlatformPart, Variable
 from sim.manifests.discover.connections.addresses import URL, addresses_in
 from sim.manifests.discover.connections.hosts import hosts_in
-from sim.servers.discovered.store import Section
+from sim.servers.discovered.store import TopologySection
 from sim.support.redaction import GATE
 from sim.topology.programs import ENDPOINT_HOST
 
-_MYSQL, _RABBITMQ, _REDIS, _STORE = Section.DATABASE, Section.BROKER, Section.CACHE, Section.OBJECT_STORE
+_MYSQL, _RABBITMQ, _REDIS, _STORE = (
+    TopologySection.DATABASE,
+    TopologySection.BROKER,
+    TopologySection.CACHE,
+    TopologySection.OBJECT_STORE,
+)
 _KINDS = {  # in this order, because of REDIS_DB
     _REDIS: re.compile(r"REDIS"),
     _RABBITMQ: re.compile(r"RABBIT|AMQP"),
@@ -28,7 +33,7 @@ _ENDINGS = {
     "path": "DATABASE|NAME|DB|VHOST|VIRTUAL_HOST|BUCKET",
     "url": "ENDPOINT|ENDPOINT_URL",
 }
-_GIVEN: Mapping[Section, Mapping[str, str]] = {
+_GIVEN: Mapping[TopologySection, Mapping[str, str]] = {
     _MYSQL: {
         "host": "DB_HOST",
         "port": "DB_PORT",
@@ -58,12 +63,14 @@ _TOKEN_KEY = "JWT_SECRET"  # noqa: S105 - the name of a variable, which a progra
 _VALID_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_.]*")
 
 
-def kind_in(variable: str) -> Section | None:
+def kind_in(variable: str) -> TopologySection | None:
     """The kind of server that a variable's name speaks of."""
     return next((kind for kind, pattern in _KINDS.items() if pattern.search(variable.upper())), None)
 
 
-def named_parts(name: str, variable: Variable, by_host: Mapping[str, Part]) -> Iterator[tuple[Part, int | None]]:
+def named_parts(
+    name: str, variable: Variable, by_host: Mapping[str, PlatformPart]
+) -> Iterator[tuple[PlatformPart, int | None]]:
     """The parts whose host names are in a variable, with the port if it has one."""
     text = variable.text or ""
     # Compose allows names that Kubernetes does not.
@@ -95,12 +102,12 @@ class Rewriter:
     ``urls``: a part's name → the variable that has its URL.
     """
 
-    by_host: Mapping[str, Part]
+    by_host: Mapping[str, PlatformPart]
     urls: Mapping[str, str]
     _secrets: dict[str, str] = field(default_factory=dict, repr=False)
 
     def rewritten(
-        self, part: Part, uses: frozenset[Section], called: frozenset[str]
+        self, part: PlatformPart, uses: frozenset[TopologySection], called: frozenset[str]
     ) -> tuple[dict[str, str], list[str]]:
         """(its ``env``, the names of the variables that are left out). What sim gives anyway is in neither."""
         env, left_out = {}, []
@@ -112,7 +119,9 @@ class Rewriter:
                 env[name] = value
         return env, left_out
 
-    def _value(self, name: str, variable: Variable, uses: frozenset[Section], called: frozenset[str]) -> str | None:
+    def _value(
+        self, name: str, variable: Variable, uses: frozenset[TopologySection], called: frozenset[str]
+    ) -> str | None:
         text = variable.text or ""
         target = next((part for part, _ in named_parts(name, variable, self.by_host)), None)
         url = URL.fullmatch(text)
@@ -129,7 +138,7 @@ class Rewriter:
         harmless = target is not None or not variable.private or _HARMLESS.fullmatch(text)
         return variable.text if harmless and "${" not in text and not holds_secret(text) else None
 
-    def _of_program(self, target: Part, url: re.Match[str], called: frozenset[str]) -> str | None:
+    def _of_program(self, target: PlatformPart, url: re.Match[str], called: frozenset[str]) -> str | None:
         rest = (url["path"] or "") + (url["query"] or "")
         if holds_secret(rest) or "${" in url[0]:
             return None
@@ -144,12 +153,12 @@ class Rewriter:
         return f"${{secret.{self._secrets.setdefault(text, wanted) if text else wanted}}}"
 
 
-def _given_for(kind: Section | None, name: str) -> str | None:
+def _given_for(kind: TopologySection | None, name: str) -> str | None:
     roles = (role for role, endings in _ENDINGS.items() if re.search(rf"(^|_)({endings})$", name.upper()))
     return _GIVEN[kind].get(next(roles, "")) if kind else None
 
 
-def _of_server(kind: Section | None, text: str, url: re.Match[str] | None) -> str | None:
+def _of_server(kind: TopologySection | None, text: str, url: re.Match[str] | None) -> str | None:
     given = {role: f"${{{name}}}" for role, name in _GIVEN[kind].items()} if kind else {}
     if "host" not in given:
         return given["url"] + (url["path"] or "") if url else f"${{{ENDPOINT_HOST}}}"

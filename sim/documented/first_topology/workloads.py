@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from sim.manifests.compose.part import Part, Variable
+from sim.manifests.compose.part import PlatformPart, Variable
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
@@ -21,12 +21,12 @@ MIGRATES = "migrat"
 """In the name or the command of a container that migrates a database."""
 
 
-def read_workloads(inventory: Inventory) -> list[Part]:
+def read_workloads(inventory: Inventory) -> list[PlatformPart]:
     found = (_part(inventory, workload) for workload in inventory.workloads)
     return list({part.name: part for part in found if part}.values())
 
 
-def _part(inventory: Inventory, workload: Workload) -> Part | None:
+def _part(inventory: Inventory, workload: Workload) -> PlatformPart | None:
     server = next((server for server in inventory.servers if server.workload.id == workload.id), None)
     main = [container for container in workload.containers if not container.init]
     if not main:
@@ -43,7 +43,7 @@ def _part(inventory: Inventory, workload: Workload) -> Part | None:
         if container.init and MIGRATES in " ".join((container.name, *_line(container)))
     ]
     migration = migrating[0] if migrating and migrating[0].image == container.image else None
-    return Part(
+    return PlatformPart(
         workload.name,
         f"{Path(place.file).name}:{place.line}",
         container.image,

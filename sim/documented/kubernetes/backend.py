@@ -58,8 +58,8 @@ class Kubernetes(Backend):
     @contextmanager
     def start(self, request: StackRequest, show: ShowStartup, say: Say) -> Iterator[NewStack]:
         from sim.cluster.lifecycle import ClusterSpec, start_cluster
+        from sim.documented.kubernetes.deploying import deploy_platform
         from sim.documented.kubernetes.planning import prepare_plan
-        from sim.documented.kubernetes.raising import raise_platform
         from sim.engine.connection import connect
 
         client = connect()
@@ -69,7 +69,7 @@ class Kubernetes(Backend):
             plan = plan_on(running.cluster.subnet)
             try:
                 with show(tuple(server.name for server in plan.servers)) as progress:
-                    new = NewStack(raise_platform(client, running, plan, request.options.images, progress))
+                    new = NewStack(deploy_platform(client, running, plan, request.options.images, progress))
             except SimError:
                 running.keep = request.keep_on_failure
                 if running.keep:
@@ -82,7 +82,7 @@ class Kubernetes(Backend):
         """The platform that ``sim up --on kubernetes`` has raised."""
         from sim.cluster.cluster import resolve_cluster_id
         from sim.cluster.lifecycle import open_with_real_nodes
-        from sim.documented.kubernetes.raising import saved_platform
+        from sim.documented.kubernetes.deploying import saved_platform
 
         running = open_with_real_nodes(resolve_cluster_id(name), say)
         cluster = running.cluster
@@ -93,7 +93,7 @@ class Kubernetes(Backend):
     def attach(self, found: FoundStack) -> Iterator[StackUnderTest]:
         from sim.cluster.agent_process import agent_unready
         from sim.cluster.lifecycle import open_cluster
-        from sim.documented.kubernetes.raising import heal_platform, open_platform
+        from sim.documented.kubernetes.deploying import heal_platform, open_platform
         from sim.engine.connection import connect
 
         running = open_cluster(found.name)

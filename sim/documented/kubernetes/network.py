@@ -20,7 +20,7 @@ from sim.errors import RigError
 from sim.policies.counters import Counters, Tally
 from sim.policies.matching import resolve
 from sim.policies.nftables import Established
-from sim.policies.objects import Cluster, Direction, Pod, one_way
+from sim.policies.objects import Direction, Pod, PolicyCluster, one_way
 from sim.stacks.network.network_namespaces import NetworkNamespaces
 from sim.stacks.network.pod_network import EnginePodNetwork
 from sim.stacks.network.policy_enforcement import PolicyEnforcer
@@ -42,7 +42,7 @@ class _ThroughApi(PolicyEnforcer):
         client: docker.DockerClient,
         running: RunningCluster,
         networks: NetworkNamespaces,
-        cluster: Cluster,
+        cluster: PolicyCluster,
         pods: Mapping[str, Object],
     ) -> None:
         super().__init__(networks, cluster, {name: name for name in pods})
@@ -52,7 +52,7 @@ class _ThroughApi(PolicyEnforcer):
         self._planned = {(policy.namespace, policy.name) for policy in cluster.policies}
         self._originals: dict[tuple[str, str], Object | None] = {}
 
-    def enforce(self, cluster: Cluster, established: Established = Established.SURVIVES) -> None:
+    def enforce(self, cluster: PolicyCluster, established: Established = Established.SURVIVES) -> None:
         if established is not Established.SURVIVES or cluster.pods != self.cluster.pods:
             raise RigError("On a cluster only the policies can be changed.", next_step="omit --on kubernetes")
         now = {(policy.namespace, policy.name): policy for policy in self.cluster.policies}

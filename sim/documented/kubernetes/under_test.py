@@ -14,7 +14,7 @@ from subprocess import CompletedProcess
 from sim.clock import SystemClock
 from sim.cluster.api import KubernetesApi
 from sim.cluster.inspection.parts import cluster_parts
-from sim.cluster.manifests import Manifests, identity, read_manifests
+from sim.cluster.manifests import ManifestsToApply, identity, read_manifests
 from sim.cluster.nodes.power import set_power
 from sim.cluster.operators.external_secrets import target_secret
 from sim.cluster.operators.monitoring import server_objects
@@ -62,7 +62,7 @@ class ClusterAccess:
         self.document = document
         self._images = images or {}
         self._layout = Layout.of(document.topology)
-        self._built: dict[Path, Manifests] = {}
+        self._built: dict[Path, ManifestsToApply] = {}
 
     @property
     def api(self) -> KubernetesApi:
@@ -129,7 +129,7 @@ class ClusterAccess:
         file = self._tree / self._layout.manifests["argocd"] / "applications.yaml"
         return copy.deepcopy(list(self.manifests(file).objects)) if file.is_file() else []
 
-    def manifests(self, folder: Path) -> Manifests:
+    def manifests(self, folder: Path) -> ManifestsToApply:
         """Returns the manifests of a folder in the tree; built once."""
         if folder not in self._built:
             self._built[folder] = read_manifests(folder, self._tree)

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from sim.checks.statistics.load_history import CPU_SHARE
 from sim.documented.load.journeys import JOURNEYS
-from sim.load.samples import Kind, LoadReport
+from sim.load.samples import LoadReport, RequestStatistics
 from sim.verdict import Status
 
 DEFAULT_ERROR_PERCENT = 1.0
@@ -80,7 +80,7 @@ def judge_load(
     return LoadVerdict(limits, tuple(breaches), tuple(gaps), tuple(sorted(not_sent)))
 
 
-def _breaches(kind: Kind, report: LoadReport, limits: LoadLimits, *, saturated: bool) -> Iterator[Breach]:
+def _breaches(kind: RequestStatistics, report: LoadReport, limits: LoadLimits, *, saturated: bool) -> Iterator[Breach]:
     percent = 100 * kind.errors / kind.count
     if percent > limits.error_percent:
         message = f"{kind.errors} of {kind.count} failed ({percent:.3g} %)"

@@ -22,7 +22,7 @@ _STOP_TIMEOUT_S = 30.0
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class RepeatedRequest:
     """A request sent ``rate_per_s`` times a second; up to ``askers`` of them may wait for a response.
 
     ``insists``: a failed request is repeated at once, faster than the rate.
@@ -35,7 +35,7 @@ class Question:
 
 
 @contextmanager
-def probing(context: ScenarioContext, questions: Mapping[str, Question]) -> Iterator[Mapping[str, Progress]]:
+def probing(context: ScenarioContext, questions: Mapping[str, RepeatedRequest]) -> Iterator[Mapping[str, Progress]]:
     """Sends every kind of request until the block ends. Yields the progress of each."""
     probes = {kind: _Probe(context, kind, question) for kind, question in questions.items()}
     threads = [thread for probe in probes.values() for thread in probe.start()]
@@ -55,7 +55,7 @@ def probing(context: ScenarioContext, questions: Mapping[str, Question]) -> Iter
 class _Probe:
     """One kind of request and its threads."""
 
-    def __init__(self, context: ScenarioContext, kind: str, question: Question) -> None:
+    def __init__(self, context: ScenarioContext, kind: str, question: RepeatedRequest) -> None:
         self.progress = Progress(context.clock.now_s())
         self._context = context
         self._kind = kind

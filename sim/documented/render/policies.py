@@ -7,7 +7,7 @@ from typing import Any
 
 import yaml
 
-from sim.policies.objects import Direction, IPBlock, LabelSelector, NetworkPolicy, Peer, PortRule, Rule
+from sim.policies.objects import Direction, IPBlock, LabelSelector, NetworkPolicy, Peer, PolicyRule, PortRule
 
 ADDED = "sim/added"
 """Annotation on a policy that the document lacks: the contradiction, and why the platform needs the policy."""
@@ -41,7 +41,7 @@ def manifest(policy: NetworkPolicy) -> dict[str, Any]:
     return {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": metadata, "spec": spec}
 
 
-def _rule(rule: Rule, direction: Direction) -> dict[str, Any]:
+def _rule(rule: PolicyRule, direction: Direction) -> dict[str, Any]:
     peers = {_PEERS[direction]: [_peer(peer) for peer in rule.peers]} if rule.peers else {}
     return {**peers, **({"ports": [_port(port) for port in rule.ports]} if rule.ports else {})}
 

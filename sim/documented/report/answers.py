@@ -26,7 +26,7 @@ _Results = Sequence[ScenarioResult]
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class GroupAnswer:
     """One group's verdict. ``figures`` complete the ``summary``."""
 
     group: str
@@ -36,14 +36,14 @@ class Answer:
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class ProposedChange:
     """``shown_by``: the scenario of this run that showed the damage, if one did."""
 
     row: ContradictionRow
     shown_by: ScenarioResult | None
 
 
-def answers(record: Record) -> tuple[Answer, ...]:
+def answers(record: Record) -> tuple[GroupAnswer, ...]:
     """Answers each of the three questions on which the run has a scenario. No figure is taken from an UNKNOWN."""
     found = []
     for group, describe in _QUESTIONS.items():
@@ -60,7 +60,7 @@ def answers(record: Record) -> tuple[Answer, ...]:
         if skipped := sum(one.name.startswith(f"{group}/") for one in open_skips(record)):
             figures.append(f"{skipped} not run")
         figures += (f"gives up {one.key}" for one in broken if not one.accepted)
-        found.append(Answer(group, verdict, f"{tally}. {summary}".rstrip(), tuple(figures)))
+        found.append(GroupAnswer(group, verdict, f"{tally}. {summary}".rstrip(), tuple(figures)))
     return tuple(found)
 
 
@@ -68,7 +68,7 @@ def answers_everything(record: Record) -> bool:
     return _QUESTIONS.keys() <= {result.group for result in record.scenarios}
 
 
-def changes(record: Record) -> dict[str, list[Change]]:
+def changes(record: Record) -> dict[str, list[ProposedChange]]:
     """Lists what must change, by its damage, worst first. A run of one topic lists only what its results involve."""
     if on_users_cluster(record):
         return {}
@@ -78,12 +78,12 @@ def changes(record: Record) -> dict[str, list[Change]]:
     rows = [row for row in record.contradictions if row.change and (is_whole or row.id in involved)]
     found = {}
     for damage, title in DAMAGE_TITLES.items():
-        if listed := [Change(row, shown_by.get(row.id)) for row in rows if row.damage == damage]:
+        if listed := [ProposedChange(row, shown_by.get(row.id)) for row in rows if row.damage == damage]:
             found[title] = listed
     return found
 
 
-def rendered_changes(by_damage: Mapping[str, Sequence[Change]]) -> str:
+def rendered_changes(by_damage: Mapping[str, Sequence[ProposedChange]]) -> str:
     """Completes "sim render kustomize DIR …"."""
     rows = [change.row for listed in by_damage.values() for change in listed]
     by_hand = [row.id for row in rows if not row.rendered]

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from sim.documented.capacity.calibration import Calibration
-from sim.documented.capacity.findings import Finding
-from sim.documented.capacity.forecast import Forecast, Row
+from sim.documented.capacity.findings import CapacityFinding
+from sim.documented.capacity.forecast import Forecast, ForecastRow
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,7 +25,7 @@ class Line:
     first: bool
 
 
-def lines(forecast: Forecast) -> tuple[tuple[Line, ...], tuple[Row, ...]]:
+def lines(forecast: Forecast) -> tuple[tuple[Line, ...], tuple[ForecastRow, ...]]:
     """Deployments that receive requests, the busiest first; and those that receive none."""
     requested = [row for row in forecast.rows if row.cpu_s > 0]
     idle = tuple(row for row in forecast.rows if row.is_idle)
@@ -33,7 +33,7 @@ def lines(forecast: Forecast) -> tuple[tuple[Line, ...], tuple[Row, ...]]:
     return tuple(_line(row, forecast) for row in shown), idle
 
 
-def _line(row: Row, forecast: Forecast) -> Line:
+def _line(row: ForecastRow, forecast: Forecast) -> Line:
     scaler = row.deployment.autoscaler
     bounds = f" of {scaler.min_replicas}-{scaler.max_replicas}" if scaler else ""
     return Line(
@@ -83,7 +83,7 @@ def sources(calibration: Calibration) -> str:
 
 def document(
     forecast: Forecast,
-    found: Sequence[Finding],
+    found: Sequence[CapacityFinding],
     calibration: Calibration,
     *,
     environment: str,
@@ -119,7 +119,7 @@ def document(
     }
 
 
-def _deployment(row: Row) -> dict[str, Any]:
+def _deployment(row: ForecastRow) -> dict[str, Any]:
     scaler = row.deployment.autoscaler
     return {
         "name": row.deployment.name,

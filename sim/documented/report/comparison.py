@@ -7,7 +7,7 @@ from statistics import median
 from typing import Any
 
 from sim.checks.statistics.ratios import Ratio
-from sim.documented.comparison.model import Call, Change, Comparison
+from sim.documented.comparison.model import Call, Comparison, FigureChange
 from sim.documented.record import plain
 from sim.report.junit import Case, Ending, Suite, write_junit
 from sim.report.labels import number_text
@@ -18,7 +18,7 @@ SYMBOLS = {Call.REGRESSION: "✗", Call.IMPROVEMENT: "↑", Call.SAME: "=", Call
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class ComparisonRow:
     """One figure as displayed. ``change`` and ``interval`` are in per cent worse; negative values are better."""
 
     scenario: str
@@ -44,22 +44,24 @@ _BESIDE = "compared relative to an unchanged service; the values are as measured
 """Explains why two different medians may be no change: the machine was slower for both services."""
 
 
-def rows(comparison: Comparison) -> tuple[Row, ...]:
+def rows(comparison: Comparison) -> tuple[ComparisonRow, ...]:
     """The figures by scenario, followed by the verdicts of scenarios that failed at least once."""
     figures = [_row(change) for change in comparison.changes]
     verdicts = [
-        Row(v.scenario, "verdict", v.call, f"{v.failed_before} failed", f"{v.failed_after} failed", "", "", v.why)
+        ComparisonRow(
+            v.scenario, "verdict", v.call, f"{v.failed_before} failed", f"{v.failed_after} failed", "", "", v.why
+        )
         for v in comparison.verdicts
     ]
     return tuple(sorted((*figures, *verdicts), key=lambda row: row.scenario))
 
 
-def _row(change: Change) -> Row:
+def _row(change: FigureChange) -> ComparisonRow:
     why = change.why
     if change.call is Call.INCONCLUSIVE and change.repeats_needed and change.worse is not None:
         why = f"{why}; {change.repeats_needed} more runs needed to decide"
     worse = change.worse
-    return Row(
+    return ComparisonRow(
         scenario=change.scenario,
         metric=change.metric,
         call=change.call,

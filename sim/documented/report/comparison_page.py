@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from markupsafe import Markup
 
 from sim.documented.comparison.model import Comparison
-from sim.documented.report.comparison import Row, heads, rows
+from sim.documented.report.comparison import ComparisonRow, heads, rows
 from sim.documented.report.pages import PAGES
 from sim.report.charts.svg import clipped, drawing, element, line, text
 from sim.verdict import Status
@@ -35,7 +35,7 @@ def render_comparison_html(comparison: Comparison) -> str:
     )
 
 
-def forest(found: Sequence[Row], must_see: float) -> Markup:
+def forest(found: Sequence[ComparisonRow], must_see: float) -> Markup:
     """Each figure's ratio with its interval. The line at 0 means no change; the other marks the change to detect."""
     reach = min(_WIDEST, max(0.1, math.log(1 + 1.25 * must_see), *(_reach(row) for row in found)))
     bottom = _TOP + _ROW * len(found)
@@ -58,13 +58,13 @@ def forest(found: Sequence[Row], must_see: float) -> Markup:
     return drawing(_WIDTH, bottom + 30, f"Change of {len(found)} metrics with their intervals", *parts)
 
 
-def _reach(row: Row) -> float:
+def _reach(row: ComparisonRow) -> float:
     worse = row.worse
     assert worse is not None  # noqa: S101 - only rows that have one are drawn
     return 1.1 * max(abs(math.log(worse.lower)), abs(math.log(worse.upper)))
 
 
-def _interval_mark(row: Row, y: float, x: Callable[[float], float]) -> Markup:
+def _interval_mark(row: ComparisonRow, y: float, x: Callable[[float], float]) -> Markup:
     """A bar between the bounds, a dot at the value, and the figure's name on the left."""
     worse = row.worse
     assert worse is not None  # noqa: S101 - only rows that have one are drawn

@@ -14,9 +14,9 @@ from sim.documented.failed_requests.evidence import (
     FailedRequest,
     FailedRequests,
     Line,
+    NestedSpan,
     SeenPanel,
     Signals,
-    Span,
     read_failures,
     read_signals,
     spans_of,
@@ -146,8 +146,8 @@ def _summary(found: FailedRequests) -> str:
 
 
 def _alert(alert: ActiveAlert) -> str:
-    told = f"{alert.name} {alert.state} from {number_text(round(alert.at_s))} s of the run on: {alert.summary}"
-    return f"{told}. What to do: {alert.runbook}" if alert.runbook else told
+    sentence = f"{alert.name} {alert.state} from {number_text(round(alert.at_s))} s of the run on: {alert.summary}"
+    return f"{sentence}. What to do: {alert.runbook}" if alert.runbook else sentence
 
 
 def _request(found: FailedRequest) -> RequestView:
@@ -163,12 +163,12 @@ def _request(found: FailedRequest) -> RequestView:
     )
 
 
-def _spans(spans: Sequence[Span]) -> tuple[SpanRow, ...]:
+def _spans(spans: Sequence[NestedSpan]) -> tuple[SpanRow, ...]:
     length_s = max((span.after_s + span.duration_s for span in spans), default=0.0)
     return tuple(_span(span, length_s) for span in spans)
 
 
-def _span(span: Span, length_s: float) -> SpanRow:
+def _span(span: NestedSpan, length_s: float) -> SpanRow:
     left, width = (100 * seconds / (length_s or 1) for seconds in (span.after_s, span.duration_s))
     drawn = element("rect", x=min(left, 99.0), y=0, width=max(width, 1.0), height=1)
     bar = element("svg", drawn, viewBox="0 0 100 1", preserveAspectRatio="none", aria_hidden="true")

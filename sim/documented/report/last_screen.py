@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from rich.text import Text
 
-from sim.documented.report.answers import Answer, Change, rendered_changes
+from sim.documented.report.answers import GroupAnswer, ProposedChange, rendered_changes
 from sim.report.printable import one_line
 from sim.verdict import Status
 
@@ -15,7 +15,7 @@ _QUESTION_COLUMNS = 12
 _DAMAGE_COLUMNS = 15
 
 
-def answer_lines(answers: Sequence[Answer], width: int) -> Iterator[Text]:
+def answer_lines(answers: Sequence[GroupAnswer], width: int) -> Iterator[Text]:
     for answer in answers:
         question = answer.group.capitalize().ljust(_QUESTION_COLUMNS)
         # Not every terminal has the narrow space between thousands.
@@ -25,7 +25,7 @@ def answer_lines(answers: Sequence[Answer], width: int) -> Iterator[Text]:
             yield Text(" " * _QUESTION_COLUMNS + line)
 
 
-def change_lines(by_damage: Mapping[str, Sequence[Change]], width: int, *, brief: bool) -> Iterator[Text]:
+def change_lines(by_damage: Mapping[str, Sequence[ProposedChange]], width: int, *, brief: bool) -> Iterator[Text]:
     """Lists the changes; ``brief`` gives only their ids, to leave room for what failed."""
     yield Text("Change before you deploy the document, worst first:", style="bold")
     for title, changes in by_damage.items():

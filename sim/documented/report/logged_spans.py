@@ -7,13 +7,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
 
-from sim.documented.failed_requests.evidence import FailedRequest, Line, Span, spans_of
+from sim.documented.failed_requests.evidence import FailedRequest, Line, NestedSpan, spans_of
 from sim.servers.protocols.trace_protocol import Trace, TraceSpan
 
 _SERVER_ERROR = 499
 
 
-def logged_spans(request: FailedRequest) -> tuple[Span, ...]:
+def logged_spans(request: FailedRequest) -> tuple[NestedSpan, ...]:
     """One span for each server that logged the end of its part. Calls to databases are not logged, so they lack."""
     spans = sorted(_spans(request.lines), key=lambda span: span.began_s)
     known = {span.span_id for span in spans}

@@ -16,16 +16,18 @@ from sim.documented.record import Record, ScenarioResult
 from sim.documented.report.runbook_advice import advice
 from sim.history import Observation, Outcome, only
 from sim.report.printable import markdown_text, one_line
-from sim.report.runbook_sections import Section, braced, events_of
+from sim.report.runbook_sections import RunbookSection, braced, events_of
 from sim.topology.model import Topology
 from sim.verdict import Status
 
 MARKDOWN_FILE, HTML_FILE = "runbook.md", "runbook.html"
 
 
-def runbook(record: Record, result: ScenarioResult, seen: Sequence[Observation], topology: Topology) -> list[Section]:
+def runbook(
+    record: Record, result: ScenarioResult, seen: Sequence[Observation], topology: Topology
+) -> list[RunbookSection]:
     return [
-        Section(
+        RunbookSection(
             "The drill",
             (
                 result.claim,
@@ -35,15 +37,15 @@ def runbook(record: Record, result: ScenarioResult, seen: Sequence[Observation],
                 f"Seed {record.seed}: the same seed makes the same choices.",
             ),
         ),
-        Section("What happened", tuple(events_of(seen))),
-        Section("What users would have seen", tuple(_effect_on_users(result, seen))),
-        Section("Recovery", tuple(_recovery(seen)) or ("No recovery was recorded.",)),
-        Section("What to do in production", *advice(seen, record.servers, topology.broker)),
-        Section("Evidence", result.evidence or ("none",)),
+        RunbookSection("What happened", tuple(events_of(seen))),
+        RunbookSection("What users would have seen", tuple(_effect_on_users(result, seen))),
+        RunbookSection("Recovery", tuple(_recovery(seen)) or ("No recovery was recorded.",)),
+        RunbookSection("What to do in production", *advice(seen, record.servers, topology.broker)),
+        RunbookSection("Evidence", result.evidence or ("none",)),
     ]
 
 
-def as_markdown(title: str, sections: Iterable[Section]) -> str:
+def as_markdown(title: str, sections: Iterable[RunbookSection]) -> str:
     parts = [f"# {markdown_text(title)}", ""]
     for section in sections:
         parts += [f"## {section.title}", ""]
@@ -54,7 +56,7 @@ def as_markdown(title: str, sections: Iterable[Section]) -> str:
     return "\n".join(parts)
 
 
-def as_html(title: str, sections: Iterable[Section]) -> str:
+def as_html(title: str, sections: Iterable[RunbookSection]) -> str:
     body = Markup()
     for section in sections:
         body += Markup("<h2>{}</h2><ul>").format(section.title)

@@ -10,7 +10,7 @@ from sim.documented.record import LeftOut
 from sim.documented.run.durations import START_S, cost_s, expected_s
 from sim.documented.run.execution import Keep
 from sim.documented.run.lanes import Step, steps_of
-from sim.documented.run.placement import Assigned, Place
+from sim.documented.run.placement import Assigned, StackPlacement
 from sim.documented.run.policy_options import check_policies
 from sim.documented.run.selection import needed_kinds
 from sim.documented.run.sizing import side_groups
@@ -60,7 +60,7 @@ class Batch:
     Without the ``main`` batch a run is pointless, so it ends when that does not start.
     """
 
-    place: Place
+    place: StackPlacement
     steps: tuple[Step, ...]
     stacks: tuple[PlannedStack, ...]
     main: bool = False
@@ -119,7 +119,7 @@ def divide(assigned: Assigned, division: Division, say: Say) -> tuple[tuple[Batc
 
 
 def _set_apart(
-    place: Place, scenarios: Sequence[Scenario], *, single: bool
+    place: StackPlacement, scenarios: Sequence[Scenario], *, single: bool
 ) -> tuple[Sequence[Scenario], Sequence[Sequence[Scenario]]]:
     """The scenarios for the main stack, and those for each separate one.
 
@@ -133,7 +133,7 @@ def _set_apart(
     return [scenario for scenario in main if scenario not in load_tests], (load_tests, with_own_stack)
 
 
-def _load_tests_of_a_long_run(place: Place, scenarios: Sequence[Scenario]) -> list[Scenario]:
+def _load_tests_of_a_long_run(place: StackPlacement, scenarios: Sequence[Scenario]) -> list[Scenario]:
     """On the main stack they would also measure what its faults have left behind, and the cost of its monitoring.
 
     They stay there under a user's policies, which are written for that stack's pods.
@@ -144,17 +144,17 @@ def _load_tests_of_a_long_run(place: Place, scenarios: Sequence[Scenario]) -> li
     return [scenario for scenario in scenarios if scenario.load_test]
 
 
-def _whole_stack(place: Place, scenarios: Sequence[Scenario], division: Division) -> PlannedStack:
+def _whole_stack(place: StackPlacement, scenarios: Sequence[Scenario], division: Division) -> PlannedStack:
     options = replace(place.options, kinds=needed_kinds(scenarios, watched=division.watched) & place.kinds)
     return PlannedStack(options, place.backend.plan(place.file, options))
 
 
-def _without_policies(place: Place) -> Place:
+def _without_policies(place: StackPlacement) -> StackPlacement:
     """The user's policies are written for the main stack's pods, so another stack gets the documented ones."""
     return replace(place, options=replace(place.options, policies=None))
 
 
-def _stack_for(place: Place, scenarios: Sequence[Scenario], kinds: set[ServerKind]) -> PlannedStack:
+def _stack_for(place: StackPlacement, scenarios: Sequence[Scenario], kinds: set[ServerKind]) -> PlannedStack:
     """With those of the kinds that these scenarios need, and the user's images of these."""
     options = replace(place.options, kinds=needed_kinds(scenarios, watched=False) & kinds, images={})
     plan = place.backend.plan(place.file, options)
@@ -165,7 +165,7 @@ def _stack_for(place: Place, scenarios: Sequence[Scenario], kinds: set[ServerKin
     return PlannedStack(options, plan)
 
 
-def _has_plain_stack(place: Place, scenarios: Sequence[Scenario]) -> bool:
+def _has_plain_stack(place: StackPlacement, scenarios: Sequence[Scenario]) -> bool:
     """Whether these scenarios would have a stack without the user's options."""
     plain = StackOptions(place.options.topology_path, place.options.environment)
     try:
@@ -176,7 +176,7 @@ def _has_plain_stack(place: Place, scenarios: Sequence[Scenario]) -> bool:
 
 
 def _main_batch(
-    place: Place, scenarios: Sequence[Scenario], whole: PlannedStack, division: Division, say: Say
+    place: StackPlacement, scenarios: Sequence[Scenario], whole: PlannedStack, division: Division, say: Say
 ) -> Batch:
     jobs = _usable_jobs(place, scenarios, division, say)
     kinds = {server.kind for server in whole.plan.servers}
@@ -199,7 +199,7 @@ def _main_batch(
     return Batch(place, steps, tuple(stacks), main=True, keep=division.keep)
 
 
-def _usable_jobs(place: Place, scenarios: Sequence[Scenario], division: Division, say: Say) -> int | None:
+def _usable_jobs(place: StackPlacement, scenarios: Sequence[Scenario], division: Division, say: Say) -> int | None:
     """How many of the requested stacks these scenarios can use. Raises BadInput for options that exclude several."""
     if division.jobs is None:
         return None if place.backend.concurrent and not division.serial else 1
@@ -219,7 +219,7 @@ def _usable_jobs(place: Place, scenarios: Sequence[Scenario], division: Division
     return used
 
 
-def _steps(place: Place, scenarios: Sequence[Scenario], division: Division) -> tuple[Step, ...]:
+def _steps(place: StackPlacement, scenarios: Sequence[Scenario], division: Division) -> tuple[Step, ...]:
     scenarios = sorted(scenarios, key=lambda scenario: not scenario.runs_first)
     if place.backend.concurrent and not division.serial:
         return steps_of(scenarios)

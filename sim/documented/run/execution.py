@@ -26,7 +26,7 @@ from sim.documented.run.attempts import images_of
 from sim.documented.run.lanes import Step
 from sim.documented.run.live_verdict import LiveVerdict, VerdictUpdate
 from sim.documented.run.scenario_runner import ScenarioRunner
-from sim.documented.run.session import Session
+from sim.documented.run.session import StackSession
 from sim.engine.host import describe_without_engine
 from sim.engine.host_facts import Host
 from sim.engine.images.server_versions import chosen_versions
@@ -183,7 +183,7 @@ class Run:
         runner = ScenarioRunner(
             self.document.topology, stack, self.clock, self.seed, history, began_s - from_s, self.resets
         )
-        session = Session(runner, self.conclude)
+        session = StackSession(runner, self.conclude)
         interrupt: KeyboardInterrupt | None = None
         try:
             session.start_metering(os.getpid())
@@ -229,13 +229,13 @@ class Run:
 
         The run's history must be closed and complete. ``latest`` stays with the last run that was not interrupted.
         """
-        told = [account.labelled_with_stack() for account in accounts] if len(accounts) > 1 else list(accounts)
-        largest = max(told, key=lambda one: (self._elsewhere(one) == ("", ""), len(one.plan.servers)), default=None)
+        labelled = [account.labelled_with_stack() for account in accounts] if len(accounts) > 1 else list(accounts)
+        largest = max(labelled, key=lambda one: (self._elsewhere(one) == ("", ""), len(one.plan.servers)), default=None)
         leading = [largest] if largest else []
-        images = {name: image for account in (*told, *leading) for name, image in images_of(account.plan).items()}
+        images = {name: image for account in (*labelled, *leading) for name, image in images_of(account.plan).items()}
         played = {
             result.name: replace(result, runtime=runtime, environment=environment)
-            for account in told
+            for account in labelled
             for runtime, environment in (self._elsewhere(account),)
             for result in account.results
         }
@@ -245,7 +245,7 @@ class Run:
         if unplayed:
             played |= {result.name: result for result in self.judged(self.history, unplayed, images)}
         results = tuple(played[scenario.name] for scenario in self.scenarios)
-        departures = dict.fromkeys(one for account in (*leading, *told) for one in account.plan.departures)
+        departures = dict.fromkeys(one for account in (*leading, *labelled) for one in account.plan.departures)
         record = Record(
             run_id=self.directory.name,
             started_at=started_at.isoformat(timespec="seconds"),
@@ -258,11 +258,11 @@ class Run:
             verdict=Status.UNKNOWN,
             strict=self.strict,
             stack=largest.stack if largest else "",
-            stacks=tuple(account.stack for account in told) if len(told) > 1 else (),
+            stacks=tuple(account.stack for account in labelled) if len(labelled) > 1 else (),
             platform=largest.plan.platform if largest else self.document.topology.name,
             version=__version__,
-            servers=tuple(server for account in told for server in account.servers),
-            timeline=tuple(span for account in told for span in account.timeline),
+            servers=tuple(server for account in labelled for server in account.servers),
+            timeline=tuple(span for account in labelled for span in account.timeline),
             departures=tuple(departures),
             contradictions=tuple(
                 ContradictionRow.of(entry, must_change=must_change(entry.id, self.document.topology))
@@ -283,8 +283,8 @@ class Run:
             self.directory,
             closed(record),
             read_history(self.history),
-            {name: text for account in told for name, text in account.logs.items()},
-            [secret for account in told for secret in account.secrets.values()],
+            {name: text for account in labelled for name, text in account.logs.items()},
+            [secret for account in labelled for secret in account.secrets.values()],
             topology=self.document.topology,
         )
         if not interrupted:

@@ -18,7 +18,7 @@ from sim.documented.report.write import PAGE_FILE
 from sim.documented.run.batches import Batch, Division, divide
 from sim.documented.run.execution import Keep, Output, Run
 from sim.documented.run.expectation import Accepted, broken_promises, entries_of
-from sim.documented.run.placement import Place, assign, places_for
+from sim.documented.run.placement import StackPlacement, assign, places_for
 from sim.documented.run.remaining_time import RemainingTime
 from sim.documented.run.scheduler import Scheduler
 from sim.documented.run.sharding import split
@@ -82,7 +82,7 @@ class Selection:
     scenarios: tuple[Scenario, ...]
     batches: Sequence[Batch]
     left_out: tuple[LeftOut, ...]
-    main: Place
+    main: StackPlacement
     everywhere: tuple[Scenario, ...]
     shards: tuple[Shard, ...]
     broken_promises: tuple[BrokenPromise, ...]

@@ -22,7 +22,7 @@ from sim.topology.plan.model import Plan, ServerKind
 
 
 @dataclass(frozen=True)
-class Place:
+class StackPlacement:
     """New stacks of a backend with these options, whose environment is named; or its stack that is ``running``."""
 
     backend: Backend
@@ -102,28 +102,28 @@ class Place:
         return self.backend.forbids(scenario.effect, namespaces or [plan.namespace])
 
 
-Assigned = Sequence[tuple[Place, tuple[Scenario, ...]]]
+Assigned = Sequence[tuple[StackPlacement, tuple[Scenario, ...]]]
 
 
 def places_for(
     backend: Backend, file: TopologyFile, options: StackOptions, running: FoundStack | None
-) -> tuple[Place, ...]:
+) -> tuple[StackPlacement, ...]:
     """The place that was asked for, then those for what it cannot try.
 
     These are the backend's others, and unless the user has named one, the topology's other environments.
     """
     environment = running.plan.environment if running else chosen_environment(file.topology, options.environment)
     if running is not None:
-        return (Place(backend, file, replace(options, environment=environment), running),)
+        return (StackPlacement(backend, file, replace(options, environment=environment), running),)
     environments = () if options.environment else [name for name in file.topology.environments if name != environment]
     return tuple(
-        Place(each, file, replace(options, environment=name))
+        StackPlacement(each, file, replace(options, environment=name))
         for each in (backend, *backend.others())
         for name in (environment, *environments)
     )
 
 
-def assign(scenarios: Sequence[Scenario], places: Sequence[Place]) -> tuple[Assigned, tuple[LeftOut, ...]]:
+def assign(scenarios: Sequence[Scenario], places: Sequence[StackPlacement]) -> tuple[Assigned, tuple[LeftOut, ...]]:
     """The places that get scenarios, in their order, and what is left out."""
     asked, left_out, gaps = places[0], [], TopologyGaps(places[0].file.topology)
     taken: list[list[Scenario]] = [[] for _ in places]
@@ -140,7 +140,7 @@ def assign(scenarios: Sequence[Scenario], places: Sequence[Place]) -> tuple[Assi
     return [(place, tuple(some)) for place, some in zip(places, taken, strict=True) if some], tuple(left_out)
 
 
-def _offered(scenario: Scenario, place: Place, asked: Place) -> bool:
+def _offered(scenario: Scenario, place: StackPlacement, asked: StackPlacement) -> bool:
     """A scenario moves for a capability or for what an environment promises, never because a server is missing."""
     if place.backend is not asked.backend and not asked.incapable_of(scenario):
         return False

@@ -9,7 +9,7 @@ from pathlib import Path
 from sim.errors import BadInput
 from sim.manifests.policies.implied_pods import with_implied_pods
 from sim.policies.name_resolution import notes_on_names
-from sim.policies.objects import Cluster, NetworkPolicy
+from sim.policies.objects import NetworkPolicy, PolicyCluster
 from sim.topology.plan.cluster import DNS_POD, cluster_of
 from sim.topology.plan.model import Plan
 
@@ -53,7 +53,7 @@ def check_policies(
         say(f"policies: {note}")
 
 
-def _notes(started: Cluster, whole: Cluster) -> Iterable[str]:
+def _notes(started: PolicyCluster, whole: PolicyCluster) -> Iterable[str]:
     if not _ruling(started):
         yield "none selects a pod of what is started here: everything is open"
     idle = [policy.full_name for policy in whole.policies if policy not in _ruling(whole)]
@@ -65,12 +65,12 @@ def _notes(started: Cluster, whole: Cluster) -> Iterable[str]:
     yield from notes_on_names(started)
 
 
-def _ruling(cluster: Cluster) -> Sequence[NetworkPolicy]:
+def _ruling(cluster: PolicyCluster) -> Sequence[NetworkPolicy]:
     pods = [pod for pod in cluster.pods if pod != DNS_POD]
     return [policy for policy in cluster.policies if any(map(policy.selects, pods))]
 
 
-def _why(cluster: Cluster) -> str:
+def _why(cluster: PolicyCluster) -> str:
     """Why no pod is selected: the policies are in another namespace, or no pod there has the labels."""
     if not cluster.policies:
         return "there is none in these manifests"

@@ -17,7 +17,7 @@ from sim.support.contention import MOST_ATTEMPTS
 
 
 @dataclass(slots=True)
-class Session:
+class StackSession:
     """Runs steps one after another, and resets the stack before a step where the one before has changed it.
 
     A scenario that contention has left undecided is repeated after its step. ``conclude`` gets each scenario's verdict

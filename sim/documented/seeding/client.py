@@ -28,7 +28,7 @@ _CATALOGUE: Final = "/api/products?limit=1"
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class ShopResponse:
     """``document`` is the body parsed as JSON, None if it is not JSON."""
 
     status: int
@@ -57,7 +57,7 @@ class ShopClient:
             return None
         return self.as_bearer(self.read("POST /api/auth/login", answer, SIGNED_IN).access_token)
 
-    def read(self, request: str, answer: Answer, expected: Expected[Form]) -> Form:
+    def read(self, request: str, answer: ShopResponse, expected: Expected[Form]) -> Form:
         """Parse the answer. Raises Refused when it does not have the shop's format."""
         return understood(self.url, request, answer.document, expected)
 
@@ -73,7 +73,7 @@ class ShopClient:
         body: Mapping[str, Any] | None = None,
         query: Mapping[str, str | int] | None = None,
         allowed: tuple[int, ...] = (),
-    ) -> Answer:
+    ) -> ShopResponse:
         """The answer, if its status is 2xx or in ``allowed``.
 
         Temporary failures are retried with the same idempotency key. Raises Refused for any other answer, Unreachable
@@ -115,7 +115,7 @@ class ShopClient:
         body: Mapping[str, Any] | None,
         query: Mapping[str, str | int] | None,
         headers: Mapping[str, str],
-    ) -> tuple[Answer, float]:
+    ) -> tuple[ShopResponse, float]:
         """The answer, and its ``Retry-After`` in seconds."""
         received = self._session.request(
             method,
@@ -132,7 +132,7 @@ class ShopClient:
         pause_s = 0.0
         with suppress(ValueError):
             pause_s = float(received.headers.get("Retry-After", "0"))
-        return Answer(received.status_code, document), pause_s
+        return ShopResponse(received.status_code, document), pause_s
 
 
 def new_session() -> requests.Session:

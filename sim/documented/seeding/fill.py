@@ -17,7 +17,7 @@ from typing import Final
 import requests
 
 from sim.documented.seeding.client import ShopClient
-from sim.documented.seeding.shop import Address, Category, Customer, Product, Question, Shop, Site, Template
+from sim.documented.seeding.shop import Category, Customer, FaqEntry, PostalAddress, Product, Shop, Template, Website
 from sim.documented.servers.gateway.shop_answers import ADDRESSES, ILLUSTRATED, SLUGS, STOCKED, Expected, Item, Page
 from sim.errors import BadInput
 
@@ -33,7 +33,7 @@ Progress = Callable[[str, int, int], None]
 
 
 @dataclass(slots=True)
-class Outcome:
+class SeedingCounts:
     """Counts by kind: ``made`` now, or already ``there``. ``changed_passwords``: customers who changed theirs."""
 
     made: Counter[str] = field(default_factory=Counter)
@@ -49,7 +49,7 @@ class Outcome:
         (self.made if made else self.there)[what] += 1
 
 
-def fill(gateway: ShopClient, email: str, password: str, shop: Shop, progress: Progress) -> Outcome:
+def fill(gateway: ShopClient, email: str, password: str, shop: Shop, progress: Progress) -> SeedingCounts:
     """Fill the shop as this administrator. Raises BadInput when the login fails."""
     administrator = gateway.signed_in(email, password)
     if administrator is None:
@@ -57,7 +57,7 @@ def fill(gateway: ShopClient, email: str, password: str, shop: Shop, progress: P
             f"{email} cannot sign in at {gateway.url} with this password.",
             next_step="--email and SIM_ADMIN_PASSWORD of an administrator",
         )
-    outcome = Outcome()
+    outcome = SeedingCounts()
     steps = list(_steps(gateway, administrator, password, shop, outcome))
     for done, (what, step) in enumerate(steps):
         progress(what, done, len(steps))
@@ -73,7 +73,7 @@ def password_of(administrator_password: str, email: str) -> str:
 
 
 def _steps(
-    gateway: ShopClient, administrator: ShopClient, password: str, shop: Shop, outcome: Outcome
+    gateway: ShopClient, administrator: ShopClient, password: str, shop: Shop, outcome: SeedingCounts
 ) -> Iterator[tuple[str, Callable[[], None]]]:
     """The steps, ordered so that each finds what it depends on."""
     yield from (("categories", partial(_category, administrator, category, outcome)) for category in shop.categories)
@@ -85,7 +85,7 @@ def _steps(
     yield from (("customers", partial(_customer, gateway, password, customer, outcome)) for customer in shop.customers)
 
 
-def _category(administrator: ShopClient, category: Category, outcome: Outcome) -> None:
+def _category(administrator: ShopClient, category: Category, outcome: SeedingCounts) -> None:
     answer = administrator.call(
         "POST",
         "/api/products/categories",
@@ -95,7 +95,7 @@ def _category(administrator: ShopClient, category: Category, outcome: Outcome) -
     outcome.count("categories", made=answer.status != _CONFLICT)
 
 
-def _product(administrator: ShopClient, product: Product, outcome: Outcome) -> None:
+def _product(administrator: ShopClient, product: Product, outcome: SeedingCounts) -> None:
     """Create the product, then its image, then its stock, so that a product on sale is complete."""
     path = f"/api/products/{product.sku}"
     found = administrator.call("GET", path, allowed=(_NOT_FOUND,))
@@ -137,7 +137,7 @@ class _Questions:
         self._administrator = administrator
         self._slugs: set[str] | None = None
 
-    def add(self, question: Question, outcome: Outcome) -> None:
+    def add(self, question: FaqEntry, outcome: SeedingCounts) -> None:
         if self._slugs is None:
             self._slugs = {item.slug for item in _items(self._administrator, "/api/questions", SLUGS)}
         missing = question.slug not in self._slugs
@@ -146,7 +146,7 @@ class _Questions:
         outcome.count("questions", made=missing)
 
 
-def _template(administrator: ShopClient, template: Template, outcome: Outcome) -> None:
+def _template(administrator: ShopClient, template: Template, outcome: SeedingCounts) -> None:
     path = f"/api/newsletters/templates/{template.name}"
     missing = administrator.call("GET", path, allowed=(_NOT_FOUND,)).status == _NOT_FOUND
     if missing:
@@ -156,7 +156,7 @@ def _template(administrator: ShopClient, template: Template, outcome: Outcome) -
     outcome.count("templates", made=missing)
 
 
-def _site(administrator: ShopClient, site: Site, outcome: Outcome) -> None:
+def _site(administrator: ShopClient, site: Website, outcome: SeedingCounts) -> None:
     path = f"/api/websites/{site.code}"
     missing = administrator.call("GET", path, allowed=(_NOT_FOUND,)).status == _NOT_FOUND
     if missing:
@@ -174,7 +174,7 @@ def _site(administrator: ShopClient, site: Site, outcome: Outcome) -> None:
     outcome.count("sites", made=missing)
 
 
-def _customer(gateway: ShopClient, administrator_password: str, customer: Customer, outcome: Outcome) -> None:
+def _customer(gateway: ShopClient, administrator_password: str, customer: Customer, outcome: SeedingCounts) -> None:
     """Register the customer through the public API and add their addresses.
 
     Skip customers who changed their password.
@@ -201,7 +201,7 @@ def _customer(gateway: ShopClient, administrator_password: str, customer: Custom
         outcome.count("addresses", made=address.line1 not in there)
 
 
-def _postal(customer: Customer, address: Address) -> dict[str, str]:
+def _postal(customer: Customer, address: PostalAddress) -> dict[str, str]:
     return {"recipient": customer.name, **asdict(address)}
 
 

@@ -10,7 +10,7 @@ from urllib.parse import urlencode
 import requests
 
 from sim.clock import Clock
-from sim.documented.seeding.client import Answer, ShopClient
+from sim.documented.seeding.client import ShopClient, ShopResponse
 from sim.servers.protocols.http_protocol import HttpGateway
 
 
@@ -32,7 +32,7 @@ class GatewayAdapter(ShopClient):
         body: Mapping[str, Any] | None,
         query: Mapping[str, str | int] | None,
         headers: Mapping[str, str],
-    ) -> tuple[Answer, float]:
+    ) -> tuple[ShopResponse, float]:
         # An address from the range reserved for benchmarks (RFC 2544), which belongs to no real client.
         address = f"198.18.{self._rng.randrange(256)}.{self._rng.randrange(1, 255)}"
         reply = self._gateway.request(
@@ -42,4 +42,4 @@ class GatewayAdapter(ShopClient):
             token=self._token,
             headers={"X-Forwarded-For": address, **headers},
         )
-        return Answer(reply.status or requests.codes.service_unavailable, reply.document()), 0.0
+        return ShopResponse(reply.status or requests.codes.service_unavailable, reply.document()), 0.0

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.documented.seeding.shop import Question, Site, Template
+from sim.documented.seeding.shop import FaqEntry, Template, Website
 
 
-def _question(position: int, category: str, slug: str, question: str, answer: str) -> Question:
-    return Question(slug, category, question, answer, position * 10)
+def _question(position: int, category: str, slug: str, question: str, answer: str) -> FaqEntry:
+    return FaqEntry(slug, category, question, answer, position * 10)
 
 
 QUESTIONS: Final = tuple(
@@ -119,10 +119,16 @@ TEMPLATES: Final = (
 )
 
 SITES: Final = (
-    Site(
+    Website(
         "fr", "La Boutique", "fr-FR", "fr.shop.example", {"theme.colour": "#b5471b", "delivery.free_from_cents": 6000}
     ),
-    Site("be", "De Winkel", "nl-BE", "be.shop.example", {"theme.colour": "#1b5fb5", "delivery.free_from_cents": 7500}),
-    Site("de", "Der Laden", "de-DE", "de.shop.example", {"theme.colour": "#2f7d4f", "delivery.free_from_cents": 7500}),
-    Site("outlet", "The Outlet", "en-GB", "outlet.shop.example", {"theme.colour": "#7a2f7d", "catalogue.outlet": True}),
+    Website(
+        "be", "De Winkel", "nl-BE", "be.shop.example", {"theme.colour": "#1b5fb5", "delivery.free_from_cents": 7500}
+    ),
+    Website(
+        "de", "Der Laden", "de-DE", "de.shop.example", {"theme.colour": "#2f7d4f", "delivery.free_from_cents": 7500}
+    ),
+    Website(
+        "outlet", "The Outlet", "en-GB", "outlet.shop.example", {"theme.colour": "#7a2f7d", "catalogue.outlet": True}
+    ),
 )

@@ -40,7 +40,7 @@ class Product:
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class FaqEntry:
     slug: str
     category: str
     question: str
@@ -57,7 +57,7 @@ class Template:
 
 
 @dataclass(frozen=True, slots=True)
-class Site:
+class Website:
     code: str
     name: str
     locale: str
@@ -66,7 +66,7 @@ class Site:
 
 
 @dataclass(frozen=True, slots=True)
-class Address:
+class PostalAddress:
     line1: str
     postal_code: str
     city: str
@@ -77,7 +77,7 @@ class Address:
 class Customer:
     name: str
     email: str
-    addresses: tuple[Address, ...]
+    addresses: tuple[PostalAddress, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,9 +85,9 @@ class Shop:
     seed: int
     categories: tuple[Category, ...]
     products: tuple[Product, ...]
-    questions: tuple[Question, ...]
+    questions: tuple[FaqEntry, ...]
     templates: tuple[Template, ...]
-    sites: tuple[Site, ...]
+    sites: tuple[Website, ...]
     customers: tuple[Customer, ...]
 
 

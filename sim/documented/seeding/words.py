@@ -9,7 +9,7 @@ import yaml
 from pydantic import TypeAdapter
 from pydantic.dataclasses import dataclass
 
-from sim.documented.seeding.shop import Address
+from sim.documented.seeding.shop import PostalAddress
 
 
 @dataclass(frozen=True)
@@ -38,7 +38,7 @@ class Words:
     qualities: tuple[str, ...]
     first_names: tuple[str, ...]
     last_names: tuple[str, ...]
-    addresses: tuple[Address, ...]
+    addresses: tuple[PostalAddress, ...]
 
 
 @cache

@@ -11,7 +11,7 @@ from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.policies.objects import NetworkPolicy
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import ServerKind, ServerSpec
@@ -37,7 +37,7 @@ class Kind:
     name: ServerKind
     package: str
     """Its folder: ``__package__``."""
-    plan: Callable[[Draft], tuple[ServerSpec, ...]]
+    plan: Callable[[PlanDraft], tuple[ServerSpec, ...]]
     image: str
     """Its component in the image lock."""
     memory_bytes: int

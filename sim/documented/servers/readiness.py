@@ -14,7 +14,7 @@ from sim.documented.servers.kind import ExecReadiness, HttpReadiness
 from sim.documented.servers.kinds import KINDS
 from sim.documented.servers.live import live_of
 from sim.errors import Refused, RigError, Unreachable
-from sim.servers.answers import Answer
+from sim.servers.answers import AccessAnswer
 from sim.servers.endpoint import Endpoint, Exec, PortLookup, Probe
 from sim.servers.listening import NO_GREETING, why_not_listening
 from sim.servers.web import http_get
@@ -127,7 +127,7 @@ def is_http(answer: bytes) -> bool:
     return answer.startswith(b"HTTP/1.")
 
 
-def login_result(answer: Answer) -> str | None:
+def login_result(answer: AccessAnswer) -> str | None:
     return None if answer.accepted else f"login refused ({answer.code}) {answer.message}".strip()
 
 

@@ -36,5 +36,5 @@ def budget_findings(topology: Topology, environment: Environment, text: str, fil
             place=Place(file, line),
             severity=severity,
             facts=facts,
-            mend="In the topology, keep minAvailable below the service's replicas.",
+            fix="In the topology, keep minAvailable below the service's replicas.",
         )

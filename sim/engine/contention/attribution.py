@@ -21,7 +21,7 @@ _HEAVY_BYTES_PER_S = 4 * 2**20
 
 
 @dataclass(frozen=True, slots=True)
-class Sample:
+class HostSample:
     """One reading of the sampler. ``…_of``: by owner, since the one before; the other counters run since the boot."""
 
     at_s: float
@@ -57,7 +57,7 @@ class Attribution:
     _fastest_sync_s: float = math.inf
     _writes: deque[_Writes] = field(default_factory=lambda: deque(maxlen=_WRITEBACK_PERIODS))
 
-    def between(self, before: Sample, after: Sample) -> Period:
+    def between(self, before: HostSample, after: HostSample) -> Period:
         elapsed_s = after.at_s - before.at_s
         capacity_s = after.cpus * elapsed_s
         cpu, stolen = self._cpu_taken_s(before, after) / capacity_s, (after.stolen_s - before.stolen_s) / capacity_s
@@ -75,7 +75,7 @@ class Attribution:
 
         return sum(amount for owner, amount in by_owner.items() if is_own(owner))
 
-    def _cpu_taken_s(self, before: Sample, after: Sample) -> float:
+    def _cpu_taken_s(self, before: HostSample, after: HostSample) -> float:
         """What others used, as far as a process waited meanwhile and no core was free for it.
 
         Their use is what remains of the cores, so that processes which sim cannot see count too. A container that its
@@ -87,7 +87,7 @@ class Attribution:
         waited_s = after.cpus * _increase(before.cpu_stalled_s, after.cpu_stalled_s)
         return max(0.0, min(outside_s, waited_s, used_s) - idle_s)
 
-    def _disk_taken_s(self, before: Sample, after: Sample) -> float:
+    def _disk_taken_s(self, before: HostSample, after: HostSample) -> float:
         """What the control operation took beyond this disk's best, unless the run's own writes explain it."""
         own_bytes = self._own_part(after.written_bytes_of, after.stacks)
         self._writes.append(_Writes(own_bytes, after.written_bytes - before.written_bytes, after.at_s - before.at_s))

@@ -17,7 +17,7 @@ import psutil
 
 from sim.engine import labels
 from sim.engine.connection import connect
-from sim.engine.contention.attribution import Attribution, Sample
+from sim.engine.contention.attribution import Attribution, HostSample
 from sim.engine.on_host import sampler
 from sim.errors import RigError
 from sim.support.contention import Contention, Meter, NoMeter, Period
@@ -63,21 +63,21 @@ def metering(stack: str, run_pid: int, origin_s: float, *, by_itself: bool = Fal
             stop.set()
 
 
-def _samples(read: Callable[[], Mapping[str, Any] | None], stop: threading.Event) -> Iterator[Sample]:
+def _samples(read: Callable[[], Mapping[str, Any] | None], stop: threading.Event) -> Iterator[HostSample]:
     """Yields one each period, with its time on this machine's clock: a VM has its own."""
     offset_s = math.inf
     while True:
         due_s = time.monotonic() + _PERIOD_S
         if (fields := read()) is None:
             return
-        sample = Sample(**fields)
+        sample = HostSample(**fields)
         offset_s = min(offset_s, time.monotonic() - sample.at_s)  # by the answer that came the fastest
         yield replace(sample, offset_s=offset_s)
         if stop.wait(max(_PERIOD_S / 2, due_s - time.monotonic())):
             return
 
 
-def _with_own_processes(samples: Iterable[Sample], accounts: sampler.Accounts) -> Iterator[Sample]:
+def _with_own_processes(samples: Iterable[HostSample], accounts: sampler.Accounts) -> Iterator[HostSample]:
     """An engine in a container shares the cores with this run, and cannot see it."""
     for sample in samples:
         cpu_s, _ = accounts.since_last_reading()
@@ -91,7 +91,7 @@ class _SampledMeter:
         self._has_ended = False
         self._changed = threading.Condition()
 
-    def follow(self, samples: Iterable[Sample]) -> None:
+    def follow(self, samples: Iterable[HostSample]) -> None:
         before = None
         try:
             for after in samples:

@@ -73,7 +73,7 @@ class BaseImage:
             try:
                 return self.registries.pull(way.pull)
             except ImageUnavailableError as refusal:
-                if not refusal.told:
+                if not refusal.is_reported:
                     self.builder.say(f"base: {way.pull}: {refusal}")
         return self._present(_BOOTSTRAPPED) or self._bootstrapped()
 

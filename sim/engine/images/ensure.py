@@ -25,7 +25,13 @@ from sim.engine.images.offline import is_offline
 from sim.engine.images.recipe import context_tar, large_temporary_folder, recipe_files, steps_before_files
 from sim.engine.images.reference import version_in
 from sim.engine.images.registry import Registries
-from sim.engine.images.resolution import Found, ImageUnavailableError, eligible_candidates, find_present, obtain_best
+from sim.engine.images.resolution import (
+    ImageUnavailableError,
+    PresentImage,
+    eligible_candidates,
+    find_present,
+    obtain_best,
+)
 from sim.engine.images.server_versions import ServerVersions, chosen_versions
 from sim.engine.images.store import LABEL_COMPONENT, LABEL_VERSION, LocalImages, local_images
 from sim.engine.images.toolchain.fetching import fetch
@@ -212,10 +218,10 @@ class _Supply:
     given: Mapping[str, str]
     recipes: defaultdict[str, threading.Lock] = field(default_factory=lambda: defaultdict(threading.Lock))
 
-    def obtain(self, candidate: Candidate) -> Found:
+    def obtain(self, candidate: Candidate) -> PresentImage:
         return self._built(candidate) if candidate.build is not None else self._pulled(candidate)
 
-    def _pulled(self, candidate: Candidate) -> Found:
+    def _pulled(self, candidate: Candidate) -> PresentImage:
         digest = self.local.pulled_before(candidate) or self.registries.pull(candidate.pull)
         tagged = ".".join(map(str, version_in(candidate.pull))) or "unknown"
         try:
@@ -231,14 +237,14 @@ class _Supply:
         name = f"{candidate.name}-{version}"
         self._tag(digest, name)
         self.builder.say(f"{candidate.component}: {candidate.pull} ({version})")
-        return Found(name, digest, version)
+        return PresentImage(name, digest, version)
 
-    def _built(self, candidate: Candidate) -> Found:
+    def _built(self, candidate: Candidate) -> PresentImage:
         entry = candidate.build
         if entry is None:
             raise ImageUnavailableError("there is no recipe")
         if self.builder.stop.is_set():
-            raise ImageUnavailableError("interrupted", told=True)
+            raise ImageUnavailableError("interrupted", is_reported=True)
         component, say = candidate.component, self.builder.say
         say(f"{component}: building {entry.software} from {entry.made_from}")
         started_s = time.monotonic()
@@ -257,7 +263,7 @@ class _Supply:
         with context_tar({}, {"Dockerfile": f"FROM {plain}\n"}) as context:
             digest = self.builder.build(context, candidate.name, {}, labels)
         say(f"{component}: {entry.software} {version} built in {elapsed_text(started_s)}")
-        return Found(candidate.name, digest, version)
+        return PresentImage(candidate.name, digest, version)
 
     def _base_with(self, first_steps: str) -> str:
         """The base image. The steps are run on it while files are fetched; the build finds them in the cache."""

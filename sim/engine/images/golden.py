@@ -86,8 +86,10 @@ def golden_mysql(
                 next_step="sim doctor",
             ) from error
         say(f"mysql: data directory initialised in {elapsed_text(started_s)}")
-    told = "starts from an initialised data directory"
-    return replace(image, reference=name, digest=digest, reason=f"{image.reason}; {told}" if image.reason else told)
+    difference = "starts from an initialised data directory"
+    return replace(
+        image, reference=name, digest=digest, reason=f"{image.reason}; {difference}" if image.reason else difference
+    )
 
 
 def golden_name(image: ResolvedImage, flags: Sequence[str]) -> str:

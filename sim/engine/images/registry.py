@@ -118,7 +118,7 @@ class Registries:
         try:
             return str(self.client.api.inspect_distribution(reference, login or None)["Descriptor"]["digest"])
         except (DockerException, RequestException) as error:
-            raise self._failed(reference, _told(error), login) from None
+            raise self._failed(reference, _error_text(error), login) from None
 
     def pull(self, reference: str) -> str:
         """Pull by name or by digest and return the image's ID. Raises ImageUnavailableError.
@@ -139,7 +139,7 @@ class Registries:
         except (ImageUnavailableError, DockerException, RequestException) as error:
             if self.stop.is_set():
                 raise ImageUnavailableError("interrupted") from None
-            if not getattr(error, "told", False):
+            if not getattr(error, "is_reported", False):
                 self.say(f"{mirrored} (TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX): {getattr(error, 'reason', 'not tagged')}")
             return ""
         return found
@@ -156,7 +156,7 @@ class Registries:
                 raise self._failed(reference, failure, login)
             return str(self.client.api.inspect_image(reference)["Id"])
         except (DockerException, RequestException) as error:
-            raise self._failed(reference, _told(error), login) from None  # its text may hold credentials
+            raise self._failed(reference, _error_text(error), login) from None  # its text may hold credentials
 
     def _download(self, reference: str, login: Mapping[str, Any]) -> str:
         """The engine's error; empty for none. docker-py's own pull() would wait for ever."""
@@ -196,7 +196,7 @@ class Registries:
     def _require(self, reference: str) -> None:
         if reason := self.unavailable_reason(reference):
             next_step = self._next_steps.get(registry_of(reference), "")
-            raise ImageUnavailableError(f"registry {reason}", told=True, next_step=next_step)
+            raise ImageUnavailableError(f"registry {reason}", is_reported=True, next_step=next_step)
 
     def _login(self, reference: str) -> Mapping[str, Any]:
         """From ``DOCKER_AUTH_CONFIG``, else what ``docker login`` stored; empty for none that can be read."""
@@ -228,7 +228,7 @@ class Registries:
         return ImageUnavailableError(failure.cause, evidence, next_step=failure.next_step, is_absent=failure.is_absent)
 
 
-def _told(error: Exception) -> str:
+def _error_text(error: Exception) -> str:
     """The engine's own words, without docker-py's status line."""
     return str(error.explanation or error) if isinstance(error, APIError) else str(error)
 

@@ -12,7 +12,7 @@ from sim.topology.resolved_image import ResolvedImage
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class PresentImage:
     """An image in the engine: the name to run, its content id, and the version that the software reported."""
 
     reference: str
@@ -24,12 +24,18 @@ class ImageUnavailableError(Exception):
     """This way to get an image failed; the next one is tried. The reason is shown to the user."""
 
     def __init__(
-        self, reason: str, evidence: str = "", *, told: bool = False, next_step: str = "", is_absent: bool = False
+        self,
+        reason: str,
+        evidence: str = "",
+        *,
+        is_reported: bool = False,
+        next_step: str = "",
+        is_absent: bool = False,
     ) -> None:
         super().__init__(reason)
         self.reason = reason
         self.evidence = evidence
-        self.told = told  # the reason was already reported, once for all components
+        self.is_reported = is_reported  # the reason was already reported, once for all components
         self.next_step = next_step
         self.is_absent = is_absent  # its registry has answered that it does not exist
 
@@ -40,7 +46,7 @@ class ImageUnavailableError(Exception):
 class Local(Protocol):
     """The images that the engine already has."""
 
-    def present(self, candidate: Candidate) -> Found | None:
+    def present(self, candidate: Candidate) -> PresentImage | None:
         """The image under sim's own name, with a known version."""
         ...
 
@@ -49,10 +55,10 @@ class Local(Protocol):
         ...
 
 
-class Source(Protocol):
+class ImageSource(Protocol):
     """Gets images from registries and recipes. ``obtain`` raises ImageUnavailableError."""
 
-    def obtain(self, candidate: Candidate) -> Found: ...
+    def obtain(self, candidate: Candidate) -> PresentImage: ...
 
 
 def eligible_candidates(ways: Sequence[Candidate], from_source: frozenset[str]) -> tuple[Candidate, ...]:
@@ -80,7 +86,7 @@ def find_present(ways: Sequence[Candidate], local: Local, *, as_it_is: bool = Fa
 def obtain_best(
     ways: Sequence[Candidate],
     local: Local,
-    source: Source,
+    source: ImageSource,
     from_source: frozenset[str],
     say: Callable[[str], None],
 ) -> ResolvedImage:
@@ -101,20 +107,20 @@ def obtain_best(
             refusals.append(f"{tried}: {refusal.reason}")
             evidence = refusal.evidence or evidence
             next_steps.append(refusal.next_step)
-            if not refusal.told:
+            if not refusal.is_reported:
                 say(f"{way.component}: {tried}: {refusal}")
     component = ways[0].component if ways else "?"
-    told = "; ".join(refusals)
+    all_refusals = "; ".join(refusals)
     first = next(filter(None, next_steps), "reach a registry or a package mirror")
     again = f"{first}; then sim images ensure {component}"
     raise RigError(
-        f"No image for {component}: {told}.",
+        f"No image for {component}: {all_refusals}.",
         evidence=evidence,
         next_step=f"{again}, or sim images import FILE{on_request}",
     )
 
 
-def _resolved(way: Candidate, found: Found) -> ResolvedImage:
+def _resolved(way: Candidate, found: PresentImage) -> ResolvedImage:
     return ResolvedImage(
         component=way.component,
         documented=way.documented,

@@ -11,7 +11,7 @@ from requests.exceptions import RequestException
 
 from sim.engine.images.candidate import Candidate
 from sim.engine.images.reference import repository_of
-from sim.engine.images.resolution import Found
+from sim.engine.images.resolution import PresentImage
 from sim.errors import RigError
 from sim.topology.resolved_image import ResolvedImage
 
@@ -33,7 +33,7 @@ class LocalImages:
 
     by_tag: Mapping[str, Mapping[str, Any]]
 
-    def present(self, candidate: Candidate) -> Found | None:
+    def present(self, candidate: Candidate) -> PresentImage | None:
         """The image that sim built or pulled earlier for ``candidate``.
 
         A built image has the candidate's name; a pulled one has ``-<version>`` appended to it. A pulled image is
@@ -43,11 +43,11 @@ class LocalImages:
         if candidate.build is not None:
             image = self.by_tag.get(candidate.name)
             version = (image.get("Labels") or {}).get(LABEL_VERSION, "") if image else ""
-            return Found(candidate.name, str(image["Id"]), version) if image and version else None
+            return PresentImage(candidate.name, str(image["Id"]), version) if image and version else None
         tagged = self.pulled_before(candidate)
         for tag, image in self.by_tag.items():
             if tag.startswith(candidate.name + "-") and tagged in {None, str(image["Id"])}:
-                return Found(tag, str(image["Id"]), tag.removeprefix(candidate.name + "-"))
+                return PresentImage(tag, str(image["Id"]), tag.removeprefix(candidate.name + "-"))
         return None
 
     def pulled_before(self, candidate: Candidate) -> str | None:

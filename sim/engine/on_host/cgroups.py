@@ -22,7 +22,7 @@ ROOT = Path("/sys/fs/cgroup")
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
+class Cgroup:
     root: Path
     below: str
 
@@ -57,9 +57,9 @@ class Group:
         return min(found)[1:] if found else (0, "")
 
 
-def group_of(container_id: str, pid: int, below: str) -> Group | None:
+def group_of(container_id: str, pid: int, below: str) -> Cgroup | None:
     folder = folder_of(container_id, pid)
-    return Group(folder / "root/sys/fs/cgroup", below) if folder else None
+    return Cgroup(folder / "root/sys/fs/cgroup", below) if folder else None
 
 
 def usage(container_id: str, pid: int, below: str) -> Counters | None:
@@ -88,7 +88,7 @@ def pause_container(container_id: str, pid: int, below: str) -> tuple[str, int] 
     """Returns the id and the process of the container that holds the namespaces of the pod with that cgroup."""
     if pod := group_of(container_id, pid, below):
         for folder in pod.folder("memory").glob("*/"):
-            first, _ = Group(pod.root, f"{below}/{folder.name}").first_process()
+            first, _ = Cgroup(pod.root, f"{below}/{folder.name}").first_process()
             with suppress(OSError):
                 if _PAUSE_ARGUMENT in Path(f"/proc/{first}/cmdline").read_bytes():
                     return folder.name, first

@@ -81,7 +81,7 @@ class _Channel(asyncio.Protocol):
         self._multiplexer, self._number = multiplexer, number
         self._transport: asyncio.Transport | None = None
         self._early: list[tuple[int, int, bytes]] = []
-        self._credit_bytes, self._owed_bytes = _WINDOW_BYTES, 0
+        self._credit_bytes, self._uncredited_bytes = _WINDOW_BYTES, 0
         self._is_congested = self._has_sent_end = self._has_got_end = False
 
     async def connect(self, port: int) -> None:
@@ -123,7 +123,7 @@ class _Channel(asyncio.Protocol):
             self._early.append((frame, value, content))
         elif frame == _Frame.DATA:
             transport.write(content)
-            self._owed_bytes += value
+            self._uncredited_bytes += value
             self._give_credit()
         elif frame == _Frame.CREDIT:
             self._credit_bytes += value
@@ -138,9 +138,9 @@ class _Channel(asyncio.Protocol):
             transport.close()
 
     def _give_credit(self) -> None:
-        if not self._is_congested and self._owed_bytes >= _WINDOW_BYTES // 4:
-            self._multiplexer.send(self._number, _Frame.CREDIT, self._owed_bytes)
-            self._owed_bytes = 0
+        if not self._is_congested and self._uncredited_bytes >= _WINDOW_BYTES // 4:
+            self._multiplexer.send(self._number, _Frame.CREDIT, self._uncredited_bytes)
+            self._uncredited_bytes = 0
 
 
 def allow_many_connections() -> None:

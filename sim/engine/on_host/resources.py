@@ -10,7 +10,7 @@ from itertools import pairwise
 from pathlib import Path
 from typing import TypedDict
 
-from sim.engine.on_host.cgroups import Group, group_of
+from sim.engine.on_host.cgroups import Cgroup, group_of
 from sim.engine.on_host.runtimes import java_heap, runtime_of
 from sim.services.alert_sink.memory import counters
 
@@ -48,7 +48,7 @@ def read_pressures(places: Sequence[GroupPlace]) -> list[Pressure | None]:
     return [_pressure(group) if (group := group_of(*place)) else None for place in places]
 
 
-def _pressure(group: Group) -> Pressure | None:
+def _pressure(group: Cgroup) -> Pressure | None:
     usage = group.usage()
     connections = _connections(_processes(group))
     if usage is None or connections is None:
@@ -89,7 +89,7 @@ def read_holdings(place: GroupPlace, volume_paths: Sequence[str]) -> Holdings | 
     )
 
 
-def _processes(group: Group) -> list[Path]:
+def _processes(group: Cgroup) -> list[Path]:
     return [Path("/proc", pid) for pid in group.words("memory", "cgroup.procs")]
 
 

@@ -21,7 +21,7 @@ from docker.utils.socket import STDOUT
 from urllib3.exceptions import HTTPError
 
 from sim.engine import labels
-from sim.engine.connection import Address, engine_message, open_engine
+from sim.engine.connection import EngineAddress, engine_message, open_engine
 from sim.engine.container.attached import close_attached
 from sim.engine.host_helper import start_on_host
 from sim.engine.on_host import multiplexing
@@ -130,7 +130,7 @@ def _main(url: str, certificates: str = "") -> None:
         lost_s = time.monotonic()
         while True:
             try:
-                with closing(open_engine(Address(url, "the tunnel", tunnel.certificates))) as client:
+                with closing(open_engine(EngineAddress(url, "the tunnel", tunnel.certificates))) as client:
                     asyncio.run(_Forwarder(tunnel, client).run())
             except (SimError, DockerException, OSError) as error:
                 if tunnel.status().connected_at_s:

@@ -10,7 +10,7 @@ import docker
 from docker.errors import DockerException
 
 from sim.clock import SystemClock
-from sim.engine.connection import Address, address_of, engine_message
+from sim.engine.connection import EngineAddress, address_of, engine_message
 from sim.engine.host_helper import helper_image, host_helper
 from sim.engine.images.leftovers import task_labels
 from sim.engine.on_host import machine
@@ -36,7 +36,7 @@ _REMOTE_TIMEOUT_S = 0.3
 
 
 @dataclass(frozen=True, slots=True)
-class Route:
+class EngineRoute:
     """``source_address``: where a container sees sim's connections come from; empty for its network's gateway."""
 
     is_tunnelled: bool = False
@@ -45,21 +45,21 @@ class Route:
     """False for an engine without a default bridge. Its stacks have networks of their own, and are taken as local."""
 
 
-_routes: dict[Address, Route] = {}
+_routes: dict[EngineAddress, EngineRoute] = {}
 
 
-def open_route(client: docker.DockerClient) -> Route:
+def open_route(client: docker.DockerClient) -> EngineRoute:
     """Tries it once in each process, and opens the tunnel if that is needed. Raises RigError.
 
     Before sim's images are present nothing can be tried, and nothing started either.
     """
     if (address := address_of(client)) is None:
-        return Route()
+        return EngineRoute()
     tunnel = Tunnel(address.url, address.certificates)
     if address not in _routes:
         try:
             if (image := helper_image(client)) is None:
-                return Route()
+                return EngineRoute()
             is_likely_far = address.remote or tunnel.is_needed
             _routes[address] = _try(client, image, _REMOTE_TIMEOUT_S if is_likely_far else _FORWARDING_TIMEOUT_S)
         except (DockerException, OSError) as error:
@@ -71,7 +71,7 @@ def open_route(client: docker.DockerClient) -> Route:
     return _routes[address]
 
 
-def _try(client: docker.DockerClient, image: str, timeout_s: float) -> Route:
+def _try(client: docker.DockerClient, image: str, timeout_s: float) -> EngineRoute:
     token = secrets.token_hex(8)
     container = client.containers.create(
         image,
@@ -90,7 +90,7 @@ def _try(client: docker.DockerClient, image: str, timeout_s: float) -> Route:
         output.close()
         network = client.api.inspect_container(container.id)["NetworkSettings"]
         if not (bindings := (network["Ports"] or {}).get(f"{_PORT}/tcp")):
-            return Route(was_tried=False)
+            return EngineRoute(was_tried=False)
         port = int(bindings[0]["HostPort"])
         answer = poll(lambda: _answer_here(port, token), SystemClock(), deadline_s=timeout_s, poll_s=0.05)
         is_tunnelled = not answer
@@ -99,7 +99,7 @@ def _try(client: docker.DockerClient, image: str, timeout_s: float) -> Route:
         with suppress(DockerException, OSError):
             container.kill()
     gateways = {settings["Gateway"] for settings in network["Networks"].values()}
-    return Route(is_tunnelled, "" if source in gateways else source)
+    return EngineRoute(is_tunnelled, "" if source in gateways else source)
 
 
 def _answer_here(port: int, token: str) -> str:

@@ -19,7 +19,7 @@ _Uses = dict[ObjectId, list[tuple[Workload, Reference]]]
 
 
 @dataclass(frozen=True, slots=True)
-class Absent:
+class AbsentObject:
     """An object that pods need and the manifests lack.
 
     ``uses`` are the references to it. ``meant``: the object that they probably mean, which makes them a mistake.
@@ -31,7 +31,7 @@ class Absent:
 
 
 @lru_cache(maxsize=1)
-def absent_objects(audited: Audited) -> Sequence[Absent]:
+def absent_objects(audited: Audited) -> Sequence[AbsentObject]:
     """Returns the objects that are needed and absent, also those that an operator or another unit may make."""
     known = contents(audited)
     uses = _uses(audited)
@@ -47,7 +47,7 @@ def absent_objects(audited: Audited) -> Sequence[Absent]:
         keys = {reference.key for _, reference in missing[object_id]} - {""}
         meant = _find_misplaced(object_id, keys, audited, known) or _misspelt(object_id, beside)
         meant = meant or _find_renamed(object_id, keys, [other for other in beside if other not in uses], known)
-        absent.append(Absent(object_id, missing[object_id], meant))
+        absent.append(AbsentObject(object_id, missing[object_id], meant))
         if meant is None:
             beside.append(object_id)
     return absent

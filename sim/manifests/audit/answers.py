@@ -24,7 +24,7 @@ class Asked(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class AdmissionAnswer:
     """An API server's refusal of one object, or its warning, in the server's own ``words``."""
 
     subject: ObjectId
@@ -40,8 +40,8 @@ class ServerAnswers:
     """
 
     version: str
-    refusals: Sequence[Answer] = ()
-    warnings: Sequence[Answer] = ()
+    refusals: Sequence[AdmissionAnswer] = ()
+    warnings: Sequence[AdmissionAnswer] = ()
     unchecked: Mapping[ObjectId, str] = field(default_factory=dict)
 
     @property

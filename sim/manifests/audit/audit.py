@@ -11,12 +11,12 @@ from sim import result
 from sim.facts import Facts
 from sim.manifests.audit.answers import ServerAnswers
 from sim.manifests.audit.audited import Audited
-from sim.manifests.audit.model import Audit, Remark, Rule, Severity
+from sim.manifests.audit.model import Audit, AuditRule, Remark, Severity
 from sim.manifests.audit.refusals import with_answers
 from sim.manifests.audit.rules.reading import REFUSED, RULE_OF_CAUSE, SERVER_WARNING
 from sim.manifests.audit.rules.table import RULES
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.read.manifest_set import Cause, ManifestSet, Unread
+from sim.manifests.read.manifest_set import ManifestSet, Unread, UnreadCause
 from sim.result import Details, Origin, Place, Result
 from sim.verdict import Status
 
@@ -41,7 +41,7 @@ def auditor_of(
 
 
 def _audit(
-    audited: Audited, base: Path, remarks: dict[Rule, list[Remark]], answers: ServerAnswers | None, why_not: str
+    audited: Audited, base: Path, remarks: dict[AuditRule, list[Remark]], answers: ServerAnswers | None, why_not: str
 ) -> Audit:
     found = audited.found
     if answers is not None:
@@ -72,7 +72,7 @@ def _audit(
     )
 
 
-def _not_checked(found: ManifestSet, answers: ServerAnswers | None, why_not: str) -> Iterator[tuple[Rule, str]]:
+def _not_checked(found: ManifestSet, answers: ServerAnswers | None, why_not: str) -> Iterator[tuple[AuditRule, str]]:
     if not found.read:
         yield from ((rule, "no object could be read") for rule in RULES)
     elif answers is None:
@@ -86,18 +86,18 @@ def _unread(unread: Unread, base: Path) -> Result:
     place = Place(unread.location.relative_to(base), unread.location.line)
     message = unread.message.removesuffix(".") if unread.next_step else unread.message
     facts = Facts(quotes=(message,))
-    details: Details = {"place": place, "facts": facts, "mend": unread.next_step or rule.mend}
+    details: Details = {"place": place, "facts": facts, "fix": unread.next_step or rule.fix}
     if unread.hides_objects:
         details["entry"] = unread.entry_name(base)
-    if unread.cause is Cause.UNAVAILABLE:
-        details |= {"mend": unread.next_step, "origin": Origin.SIM, "not_checked": unread.not_checked}
+    if unread.cause is UnreadCause.UNAVAILABLE:
+        details |= {"fix": unread.next_step, "origin": Origin.SIM, "not_checked": unread.not_checked}
         return rule.unknown("", message, **details)
-    if unread.cause in {Cause.GUESSED, Cause.NAMESPACE_UNKNOWN}:
+    if unread.cause in {UnreadCause.GUESSED, UnreadCause.NAMESPACE_UNKNOWN}:
         return rule.unknown("", message, **details | {"origin": Origin.SIM_SETTING})
     return rule.failed("", message, **details | {"severity": Severity.WARNING if unread.doubtful else rule.severity})
 
 
-def _result_with_place(rule: Rule, remark: Remark, found: ManifestSet, base: Path) -> Result:
+def _result_with_place(rule: AuditRule, remark: Remark, found: ManifestSet, base: Path) -> Result:
     location = found.locate(remark.subject, *remark.path)
     return rule.failed(
         remark.subject,
@@ -105,11 +105,11 @@ def _result_with_place(rule: Rule, remark: Remark, found: ManifestSet, base: Pat
         place=Place(location.relative_to(base), location.line),
         severity=_severity(rule, remark),
         facts=remark.facts,
-        mend=remark.fix or rule.mend,
+        fix=remark.fix or rule.fix,
     )
 
 
-def _severity(rule: Rule, remark: Remark) -> Severity:
+def _severity(rule: AuditRule, remark: Remark) -> Severity:
     if remark.breaks:
         return Severity.ERROR
     severity = Severity.WARNING if remark.doubtful else rule.severity

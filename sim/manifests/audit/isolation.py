@@ -25,13 +25,13 @@ from sim.policies.objects import (
     Peer,
     Pod,
     PodPort,
+    PolicyRule,
     Protocol,
-    Rule,
 )
 from sim.support.object_id import ObjectId
 
 _POD_NETWORKS = tuple(map(ipaddress.ip_network, ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16")))
-_ByLabel = dict[tuple[str, str] | None, list[tuple[Rule, Peer | None]]]
+_ByLabel = dict[tuple[str, str] | None, list[tuple[PolicyRule, Peer | None]]]
 
 
 class Isolation:
@@ -66,7 +66,9 @@ class Isolation:
                 return direction
         return None
 
-    def _peers_for(self, own: Workload, direction: Direction, other: Workload) -> Iterator[tuple[Rule, Peer | None]]:
+    def _peers_for(
+        self, own: Workload, direction: Direction, other: Workload
+    ) -> Iterator[tuple[PolicyRule, Peer | None]]:
         """The peers that may be ``other``, looked up by one of their labels: a server may have thousands."""
         if (own.id, direction) not in self._peers:
             found = self._peers[own.id, direction] = defaultdict(list)
@@ -114,7 +116,9 @@ class Isolation:
         rules = (rule for policy in (*selecting, *unknown) for rule in policy.rules(Direction.EGRESS))
         return not selecting or any(_has_port(rule, self.pod(target) if target else None, port) for rule in rules)
 
-    def rules(self, own: Workload, direction: Direction, target: Workload | None, port: int | None) -> Iterator[Rule]:
+    def rules(
+        self, own: Workload, direction: Direction, target: Workload | None, port: int | None
+    ) -> Iterator[PolicyRule]:
         """The rules for ``own`` that allow this TCP port of ``target``."""
         pod = None if target is None else self.pod(target)
         for policy in self.isolating(own, direction):
@@ -154,7 +158,7 @@ def by_name_only(wanted: LabelSelector) -> LabelSelector:
     )
 
 
-def _has_port(rule: Rule, target: Pod | None, port: int | None) -> bool:
+def _has_port(rule: PolicyRule, target: Pod | None, port: int | None) -> bool:
     spans = (span for port in rule.ports if port.protocol is Protocol.TCP for span in port_spans(port, target))
     return port is None or not rule.ports or any(low <= port <= high for low, high in spans)
 

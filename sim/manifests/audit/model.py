@@ -11,10 +11,10 @@ from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.remark import Remark
 from sim.result import Result, Severity, Step
 
-__all__ = ["Audit", "Remark", "Rule", "Severity"]
+__all__ = ["Audit", "AuditRule", "Remark", "Severity"]
 
 
-class Rule(result.Rule):
+class AuditRule(result.Rule):
     """A rule without ``check`` gets its findings from reading the manifests, or from an API server.
 
     ``check`` is no field, so a result that is stored does not have it.
@@ -29,11 +29,11 @@ class Rule(result.Rule):
         severity: Severity,
         title: str,
         reason: str,
-        mend: str,
+        fix: str,
         check: Callable[[Audited], Iterable[Remark]] | None = None,
         finds: str = "",
     ) -> None:
-        super().__init__(name, Step.ACCEPTED, severity, title, mend, reason=reason, finds=finds)
+        super().__init__(name, Step.ACCEPTED, severity, title, fix, reason=reason, finds=finds)
         object.__setattr__(self, "check", check)
 
 

@@ -6,9 +6,9 @@ import difflib
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from sim.manifests.audit.answers import Answer, Asked, ServerAnswers, causes
+from sim.manifests.audit.answers import AdmissionAnswer, Asked, ServerAnswers, causes
 from sim.manifests.audit.audited import Audited
-from sim.manifests.audit.model import Remark, Rule
+from sim.manifests.audit.model import AuditRule, Remark
 from sim.manifests.audit.rules.pod_security import POD_REFUSED
 from sim.manifests.audit.rules.quotas import QUOTA_EXCEEDED
 from sim.manifests.audit.rules.reading import REFUSED, SERVER_WARNING
@@ -18,8 +18,8 @@ from sim.support.problems import spell_path
 
 
 def with_answers(
-    remarks: Mapping[Rule, Sequence[Remark]], answers: ServerAnswers, audited: Audited
-) -> dict[Rule, list[Remark]]:
+    remarks: Mapping[AuditRule, Sequence[Remark]], answers: ServerAnswers, audited: Audited
+) -> dict[AuditRule, list[Remark]]:
     """On an object the server has the last word. On a pod it names one cause only, so the rules' remarks stay."""
     joined = {rule: list(made) for rule, made in remarks.items()}
     # For a kind that the server does not have, the rules know what was meant.
@@ -70,7 +70,7 @@ def _without_effects_of_typos(remarks: Sequence[Remark]) -> list[Remark]:
     return [remark for remark in remarks if not follows(remark)]
 
 
-def _remarks(answer: Answer, audited: Audited) -> Iterator[Remark]:
+def _remarks(answer: AdmissionAnswer, audited: Audited) -> Iterator[Remark]:
     known = answer.subject
     workload = audited.workloads.get((known.created_in, known.kind, known.name))
     if answer.asked is Asked.POD and workload is not None:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.scaling import (
-    Limit,
     Obstacle,
+    ScalingLimit,
     placement_obstacle,
     replica_obstacle,
     surge_obstacle,
@@ -47,7 +47,7 @@ def database_file_fix(path: str) -> str:
 
 
 def _without_second_pod(obstacle: Obstacle) -> str:
-    if obstacle.limit is Limit.SERVER:
+    if obstacle.limit is ScalingLimit.SERVER:
         return f"A second {obstacle.what} pod would have other data: {_REPLICATE}, or accept the downtime."
     return f"Pods on two nodes cannot share {obstacle.what}: {_SHARE_THE_DATA}, or accept the downtime."
 
@@ -87,7 +87,7 @@ def one_replica_fix(inventory: Inventory, workload: Workload) -> str:
 def single_writer_fix(inventory: Inventory, workload: Workload) -> str:
     """What to do about several pods that have one volume."""
     obstacle = replica_obstacle(inventory, workload)
-    if obstacle and obstacle.limit is Limit.SERVER:
+    if obstacle and obstacle.limit is ScalingLimit.SERVER:
         for_several = f"For several pods, give each its own volume and {_REPLICATE}."
     else:
         for_several = f"For several pods, {_SHARE_THE_DATA}."

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from sim.servers.discovered.login import Credentials
-from sim.servers.discovered.store import Section
+from sim.servers.discovered.store import TopologySection
 from sim.support.settings.image_build import Build
 from sim.support.settings.syncs import Sync
 
@@ -24,7 +24,7 @@ class Variable:
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class PlatformPart:
     """One container of a team's platform.
 
     ``hosts`` are its further DNS names. ``ports`` are its own, the likeliest for HTTP first.
@@ -50,7 +50,7 @@ class Part:
     guesses: tuple[str, ...] = ()
     not_taken: tuple[str, ...] = ()
     syncs: tuple[Sync, ...] = ()
-    kind: Section | None = None
+    kind: TopologySection | None = None
     credentials: Credentials = field(default_factory=Credentials)
 
     @property

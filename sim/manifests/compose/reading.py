@@ -12,7 +12,7 @@ from pathlib import Path
 from dotenv import dotenv_values
 
 from sim.errors import BadInput
-from sim.manifests.compose.part import Part, Variable
+from sim.manifests.compose.part import PlatformPart, Variable
 from sim.manifests.discover.recognition import recognize
 from sim.manifests.read.values import entries, mapping
 from sim.servers.discovered.container import Container, Value
@@ -68,11 +68,11 @@ def compose_files(path: Path) -> list[Path]:
     return [file, *[override for override in overrides if override.is_file()][:1]] if file else []
 
 
-def read_compose(files: Sequence[Path], above: tuple[Path, ...] = ()) -> list[Part]:
+def read_compose(files: Sequence[Path], above: tuple[Path, ...] = ()) -> list[PlatformPart]:
     """Later files override earlier ones. Those ``above`` include them. Raises BadInput for a file that is not YAML."""
     services: Plain = {}
     sources: dict[str, str] = {}
-    included: list[Part] = []
+    included: list[PlatformPart] = []
     for file in files:
         document = _document(file)
         included += _included_parts(file, document, above)
@@ -103,7 +103,7 @@ def read_compose(files: Sequence[Path], above: tuple[Path, ...] = ()) -> list[Pa
     return [replace(part, runs_once=part.runs_once or part.name in awaited) for part in parts]
 
 
-def _included_parts(file: Path, document: MarkedDocument, above: tuple[Path, ...]) -> Iterator[Part]:
+def _included_parts(file: Path, document: MarkedDocument, above: tuple[Path, ...]) -> Iterator[PlatformPart]:
     """Yields the parts of the included files. Each is a project of its own, with its own folder and ``.env``."""
     for entry in entries(mapping(document.data).get("include")):
         given = mapping(entry).get("path", entry)
@@ -157,7 +157,7 @@ class _Reader:
         self._folder = folder
         self._dotenv = _env_file(folder / ".env")
 
-    def part(self, name: str, service: Mapping[str, Plain], source: str) -> Part:
+    def part(self, name: str, service: Mapping[str, Plain], source: str) -> PlatformPart:
         image = self._text(service.get("image"))
         build = self._build(service.get("build"))
         variables = self._variables(service)
@@ -175,7 +175,7 @@ class _Reader:
             *(alias for network in networks for alias in entries(network.get("aliases"))),
         )
         limits = mapping(mapping(mapping(service.get("deploy")).get("resources")).get("limits"))
-        part = Part(
+        part = PlatformPart(
             name=name,
             source=source,
             image=image,

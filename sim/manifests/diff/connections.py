@@ -8,10 +8,10 @@ from dataclasses import dataclass, replace
 from functools import cache
 
 from sim.manifests.policies.implied_pods import is_implied
-from sim.manifests.policies.loading import Manifests
+from sim.manifests.policies.loading import PolicyManifests
 from sim.policies.address_ranges import address_ranges, outside_address
 from sim.policies.matching import Resolved, resolve
-from sim.policies.objects import Cluster, NetworkPolicy, Protocol
+from sim.policies.objects import NetworkPolicy, PolicyCluster, Protocol
 from sim.policies.table import asked_ports
 from sim.policies.verdict import Oracle
 
@@ -19,7 +19,7 @@ _Port = tuple[Protocol, int]
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class Connection:
+class PolicyConnection:
     """A connection that policies allow or block.
 
     ``source`` and ``destination`` are workloads, pods or addresses. ``port`` may stand for all undeclared ones.
@@ -34,15 +34,15 @@ class Connection:
 class ConnectionChanges:
     """The connections that a change opens and closes. ``places`` are all that were compared, changed or not."""
 
-    opened: tuple[Connection, ...]
-    closed: tuple[Connection, ...]
+    opened: tuple[PolicyConnection, ...]
+    closed: tuple[PolicyConnection, ...]
     places: tuple[str, ...]
 
 
-def connection_changes(old: Manifests, new: Manifests) -> ConnectionChanges:
+def connection_changes(old: PolicyManifests, new: PolicyManifests) -> ConnectionChanges:
     """Compare every pair of workloads and address ranges. A workload that a version lacks is unreachable in it."""
     clusters = [_with_placeholders(old.cluster, new.cluster), _with_placeholders(new.cluster, old.cluster)]
-    both = Cluster(
+    both = PolicyCluster(
         pods=tuple(pod for cluster in clusters for pod in cluster.pods),
         policies=tuple(policy for cluster in clusters for policy in cluster.policies),
         node_addresses=new.cluster.node_addresses,
@@ -71,15 +71,15 @@ def connection_changes(old: Manifests, new: Manifests) -> ConnectionChanges:
     return ConnectionChanges(opened, closed, tuple(sorted(compared)))
 
 
-def _pod_names(cluster: Cluster) -> set[str]:
+def _pod_names(cluster: PolicyCluster) -> set[str]:
     return {pod.full_name for pod in cluster.pods}
 
 
-def _policies_without_source(cluster: Cluster) -> set[NetworkPolicy]:
+def _policies_without_source(cluster: PolicyCluster) -> set[NetworkPolicy]:
     return {replace(policy, source="") for policy in cluster.policies}
 
 
-def _differing(clusters: Sequence[Cluster]) -> set[str]:
+def _differing(clusters: Sequence[PolicyCluster]) -> set[str]:
     """The pods that differ, or that a policy selects which differs: other pairs cannot have changed."""
     changed = _policies_without_source(clusters[0]) ^ _policies_without_source(clusters[1])
     described = []
@@ -112,7 +112,7 @@ def _ports(place: str, resolved: Sequence[Resolved], places: Sequence[Collection
     }
 
 
-def _with_placeholders(cluster: Cluster, other: Cluster) -> Cluster:
+def _with_placeholders(cluster: PolicyCluster, other: PolicyCluster) -> PolicyCluster:
     """Returns ``cluster`` with the pods that only the policies of ``other`` mention.
 
     They exist elsewhere, in both versions.
@@ -125,7 +125,7 @@ def _with_placeholders(cluster: Cluster, other: Cluster) -> Cluster:
     return replace(cluster, namespaces=(*cluster.namespaces, *namespaces), pods=(*cluster.pods, *missing))
 
 
-def _workload_of(manifests: Manifests) -> dict[str, str]:
+def _workload_of(manifests: PolicyManifests) -> dict[str, str]:
     """Pod → its workload, both with their namespace."""
     return {
         pod.full_name: f"{workload.namespace}/{workload.name}"
@@ -134,20 +134,20 @@ def _workload_of(manifests: Manifests) -> dict[str, str]:
     }
 
 
-def _single(cluster: Cluster, workloads: Mapping[str, str]) -> set[str]:
+def _single(cluster: PolicyCluster, workloads: Mapping[str, str]) -> set[str]:
     """The workloads with one pod, which has no other of its kind to connect to."""
     counted = Counter(workloads.get(pod.full_name, pod.full_name) for pod in cluster.pods)
     return {workload for workload, pods in counted.items() if pods == 1}
 
 
-def _names(cluster: Cluster, addresses: Mapping[str, str], workloads: Mapping[str, str]) -> dict[str, str]:
+def _names(cluster: PolicyCluster, addresses: Mapping[str, str], workloads: Mapping[str, str]) -> dict[str, str]:
     """Pods and addresses, with the names that they are shown by."""
     return {pod.full_name: workloads.get(pod.full_name, pod.full_name) for pod in cluster.pods} | dict(addresses)
 
 
 def _allowed_connections(
     oracle: Oracle, names: Mapping[str, str], ports: Callable[[str], Mapping[_Port, str]], affected: Collection[str]
-) -> set[Connection]:
+) -> set[PolicyConnection]:
     """The connections that are allowed from or to the ``affected`` pods."""
     reached = [place for place in names if place in affected]
     allowed = set()
@@ -157,5 +157,5 @@ def _allowed_connections(
                 continue
             for (protocol, number), port in ports(destination).items():
                 if oracle.decide(source, destination, protocol, number).allowed:
-                    allowed.add(Connection(names[destination], port, name))
+                    allowed.add(PolicyConnection(names[destination], port, name))
     return allowed

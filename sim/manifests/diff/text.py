@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from sim.manifests.diff.budgets import BudgetChange
 from sim.manifests.diff.changes import ManifestChanges, ObjectChange
-from sim.manifests.diff.connections import Connection
+from sim.manifests.diff.connections import PolicyConnection
 from sim.manifests.diff.fields import FieldChange
 from sim.manifests.diff.permissions import ANY, ROLE, Grant
 from sim.manifests.diff.updates import RefusedUpdate
@@ -115,7 +115,7 @@ def _clip(text: str) -> str:
     return text if len(text) <= _SHOWN_VALUE else f"{text[:_SHOWN_VALUE]}…"
 
 
-def _connections(connections: Iterable[Connection], places: Collection[str]) -> Iterator[str]:
+def _connections(connections: Iterable[PolicyConnection], places: Collection[str]) -> Iterator[str]:
     """Destinations that the same sources reach on the same ports share a line."""
     members = by_namespace(places)
     sources: dict[tuple[str, str], set[str]] = defaultdict(set)
@@ -125,23 +125,23 @@ def _connections(connections: Iterable[Connection], places: Collection[str]) -> 
     for (destination, port), reaching in sources.items():
         alike[port, _sources(reaching, destination, members)].append(destination)
     lines: dict[tuple[tuple[str, ...], str], list[str]] = defaultdict(list)
-    for (port, told), destinations in alike.items():
-        lines[tuple(destinations), told].append(port)
-    for (reached, told), ports in sorted(lines.items()):
-        yield wrapped(f"to {listed(reached)}, {', '.join(ports)}: from {told}")
+    for (port, description), destinations in alike.items():
+        lines[tuple(destinations), description].append(port)
+    for (reached, description), ports in sorted(lines.items()):
+        yield wrapped(f"to {listed(reached)}, {', '.join(ports)}: from {description}")
 
 
 def _sources(reaching: Collection[str], destination: str, members: Mapping[str, Collection[str]]) -> str:
     """The sources, by namespace; where they are nearly all of a namespace, the others are named instead."""
-    told = []
+    description = []
     for namespace, names in by_namespace(sorted(reaching)).items():
         others = sorted({*members[namespace]} - {*names, destination})
         if namespace and len(names) >= _MANY and len(others) <= _FEW:
             but = f" but {', '.join(split_place(other)[1] for other in others)}" if others else ""
-            told.append(f"all of {namespace}{but}")
+            description.append(f"all of {namespace}{but}")
         else:
-            told.append(listed(names))
-    return "; ".join(told)
+            description.append(listed(names))
+    return "; ".join(description)
 
 
 def _grants(grants: Iterable[Grant]) -> Iterator[str]:
@@ -156,11 +156,11 @@ def _grants(grants: Iterable[Grant]) -> Iterator[str]:
         for resource, allowed in resources.items():
             alike[tuple(allowed)].append(resource)
         where = "everywhere" if namespace == ANY else f"in {namespace}"
-        told = "; ".join(
+        description = "; ".join(
             ", ".join(names) if allowed == (ROLE,) else f"{', '.join(allowed)} {', '.join(names)}"
             for allowed, names in alike.items()
         )
-        yield wrapped(f"{subject} {where}: {told}")
+        yield wrapped(f"{subject} {where}: {description}")
 
 
 def _budget(change: BudgetChange) -> str:

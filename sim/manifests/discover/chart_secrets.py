@@ -11,7 +11,7 @@ from functools import lru_cache
 
 from sim.manifests.discover.containers import content_of
 from sim.manifests.discover.secret_names import names_a_public_setting, only_names
-from sim.manifests.discover.secrets import Findings
+from sim.manifests.discover.secrets import SecretFields
 from sim.manifests.read.chart_values import document_in
 from sim.manifests.read.objects import Objects
 from sim.support.marked_yaml import Plain
@@ -44,7 +44,7 @@ def values_of_setting(flag: str, setting: str) -> Plain:
 
 def learn_named_values(values: Iterable[Plain]) -> None:
     """Tells the gate of those whose key says that they are secret, and of the passwords inside the others."""
-    findings = Findings()
+    findings = SecretFields()
     findings.add_fields(list(values))
     GATE.learn(findings.secrets)
 

@@ -31,7 +31,7 @@ class Watcher:
 
 
 @dataclass(frozen=True, slots=True)
-class Cluster:
+class ServerCluster:
     """A server with its replicas.
 
     ``followers``: the other workloads that replicate ``server``.
@@ -69,7 +69,7 @@ class Written:
         return replace(self, hosts=tuple(host for host in self.hosts if host.workload.id not in knowing))
 
 
-def clusters_of(inventory: Inventory) -> list[Cluster]:
+def clusters_of(inventory: Inventory) -> list[ServerCluster]:
     """Returns the clusters with two pods or more, as far as their settings or their running pods show it."""
     servers = [server for server in inventory.servers if server.workload.replicas and server.store.ledger]
     texts = {server.workload.id: _text_of(server.workload, inventory) for server in servers}
@@ -87,7 +87,7 @@ def clusters_of(inventory: Inventory) -> list[Cluster]:
         manages |= server.fails_over_by_operator
         if followers or has_own_replicas or (has_peers and manages):
             found.append(
-                Cluster(
+                ServerCluster(
                     server=server,
                     followers=followers,
                     watchers=(),
@@ -138,7 +138,7 @@ def _behind(host: str, namespace: str, inventory: Inventory) -> list[Workload]:
     return owners or list(service.workloads)
 
 
-def _watchers(cluster: Cluster, clusters: Sequence[Cluster], inventory: Inventory) -> Iterator[Watcher]:
+def _watchers(cluster: ServerCluster, clusters: Sequence[ServerCluster], inventory: Inventory) -> Iterator[Watcher]:
     """One that learns the address when it starts watches the server beside it, or its namespace's only one."""
     server = cluster.server
     own = [member.workload for member in cluster.members]

@@ -31,7 +31,7 @@ def content_of(kind: str, data: Mapping[str, Plain]) -> dict[str, str]:
     return found
 
 
-class Sources:
+class ReferencedObjects:
     """The Secrets, ConfigMaps and claims that pods refer to."""
 
     def __init__(self, objects: Objects) -> None:
@@ -72,7 +72,7 @@ class Sources:
 
 
 def read_containers(
-    namespace: str, pod: Mapping[str, Plain], pod_path: FieldPath, claim_templates: Plain, sources: Sources
+    namespace: str, pod: Mapping[str, Plain], pod_path: FieldPath, claim_templates: Plain, sources: ReferencedObjects
 ) -> Iterator[Container]:
     """The containers of a pod, then its init containers."""
     volumes = {str(at(volume, "name")): mapping(volume) for volume in entries(pod.get("volumes"))}
@@ -131,7 +131,7 @@ def read_containers(
             )
 
 
-def _has_unread_variables(namespace: str, spec: Mapping[str, Plain], sources: Sources) -> bool:
+def _has_unread_variables(namespace: str, spec: Mapping[str, Plain], sources: ReferencedObjects) -> bool:
     for entry in entries(spec.get("envFrom")):
         for field, kind in (("configMapRef", "ConfigMap"), ("secretRef", "Secret")):
             name = at(entry, field, "name")
@@ -140,7 +140,7 @@ def _has_unread_variables(namespace: str, spec: Mapping[str, Plain], sources: So
     return False
 
 
-def _variables(namespace: str, spec: Mapping[str, Plain], sources: Sources) -> dict[str, Value]:
+def _variables(namespace: str, spec: Mapping[str, Plain], sources: ReferencedObjects) -> dict[str, Value]:
     found: dict[str, Value] = {}
     for entry in map(mapping, entries(spec.get("envFrom"))):
         for field, kind in (("configMapRef", "ConfigMap"), ("secretRef", "Secret")):
@@ -183,7 +183,7 @@ _LONGEST_VALUE = 128 * 1024
 """Linux starts no program with a longer one. Without a limit, variables that repeat each other grow exponentially."""
 
 
-def _files(namespace: str, volume: Mapping[str, Plain], sources: Sources) -> dict[str, Value]:
+def _files(namespace: str, volume: Mapping[str, Plain], sources: ReferencedObjects) -> dict[str, Value]:
     found: dict[str, Value] = {}
     for part in (volume, *map(mapping, entries(at(volume, "projected", "sources")))):
         for field, kind in (("configMap", "ConfigMap"), ("secret", "Secret")):

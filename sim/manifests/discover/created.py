@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from sim.manifests.discover.containers import Sources, at, read_containers
+from sim.manifests.discover.containers import ReferencedObjects, at, read_containers
 from sim.manifests.discover.model import Server, Service, Workload
 from sim.manifests.discover.operated import operator_of
 from sim.manifests.read.objects import Objects
@@ -30,7 +30,7 @@ class Created:
 
 
 def with_created_workloads(
-    workloads: Iterable[Workload], created: Sequence[Created], sources: Sources
+    workloads: Iterable[Workload], created: Sequence[Created], sources: ReferencedObjects
 ) -> Iterator[Workload]:
     """Each with its custom resource if it has one, and then a workload for each resource's bare pods."""
     resources = {controller: operand.resource for operand in created for controller in operand.pods}
@@ -71,7 +71,7 @@ def with_created_backends(
     return replace(service, workloads=tuple(workload for workload in workloads if workload.id in selected))
 
 
-def as_its_operator_runs_it(server: Server, objects: Objects, sources: Sources) -> Server:
+def as_its_operator_runs_it(server: Server, objects: Objects, sources: ReferencedObjects) -> Server:
     """Returns the server with the account and the Service for writes that sim's record of its operator names."""
     resource = server.workload.created_for
     if resource is None or (operator := operator_of(resource)) is None:

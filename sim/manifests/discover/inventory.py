@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from sim.manifests.discover.connections.hosts import by_name, host_references, namespaces_of
-from sim.manifests.discover.containers import Sources, at
+from sim.manifests.discover.containers import ReferencedObjects, at
 from sim.manifests.discover.created import (
     Created,
     as_its_operator_runs_it,
@@ -105,14 +105,16 @@ class Inventory:
         observed = tuple({(seen.workload, seen.container): seen for seen in (*self.observed, *more)}.values())
         if not observed:
             return self
-        servers = corrected_servers(self.servers, observed, self.workloads, self.services, Sources(self.objects))
+        servers = corrected_servers(
+            self.servers, observed, self.workloads, self.services, ReferencedObjects(self.objects)
+        )
         return replace(self, servers=servers, observed=observed)
 
 
 def discover(
     objects: Objects, locator: Locator = lambda _known, _path: NOWHERE, created: tuple[Created, ...] = ()
 ) -> Inventory:
-    sources = Sources(objects if created else {})
+    sources = ReferencedObjects(objects if created else {})
     workloads = tuple(with_created_workloads(read_workloads(objects), created, sources))
     services = tuple(read_services(objects, workloads))
     if created:

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
-from sim.manifests.discover.containers import Sources, content_of
+from sim.manifests.discover.containers import ReferencedObjects, content_of
 from sim.manifests.discover.model import Server, Service, Workload
 from sim.manifests.discover.recognition import Recognition
 from sim.manifests.discover.servers import keeps_hostname, server_in, services_leading_to
 from sim.manifests.read.objects import Objects
 from sim.servers.discovered.container import Value
 from sim.servers.discovered.login import Credentials
-from sim.servers.discovered.store import Pod
+from sim.servers.discovered.store import ServerPod
 from sim.servers.discovered.tuning import SettingValues
 from sim.servers.stores import STORES
 from sim.support.object_id import ObjectId
@@ -43,7 +43,7 @@ def corrected_servers(
     observed: Iterable[Observed],
     workloads: Sequence[Workload],
     services: Sequence[Service],
-    sources: Sources,
+    sources: ReferencedObjects,
 ) -> tuple[Server, ...]:
     """The servers with what was observed, and after them those that the manifests do not reveal."""
     by_container = {(server.workload.id, server.container.name): server for server in servers}
@@ -65,7 +65,7 @@ def corrected_servers(
     return tuple(by_container.values())
 
 
-def _with_login(server: Server, seen: Observed, selecting: Sequence[Service], sources: Sources) -> Server:
+def _with_login(server: Server, seen: Observed, selecting: Sequence[Service], sources: ReferencedObjects) -> Server:
     if seen.port is None:
         return server
     return replace(
@@ -98,7 +98,7 @@ def with_sources(credentials: Credentials, objects: Objects, namespace: str) -> 
     return replace(credentials, password=whole(credentials.password), root_password=whole(credentials.root_password))
 
 
-def _as_in(sources: Sources, credentials: Credentials) -> Credentials:
+def _as_in(sources: ReferencedObjects, credentials: Credentials) -> Credentials:
     """Returns the credentials with the passwords that their Secrets have now.
 
     An upgrade may keep other values than a new installation got.
@@ -121,7 +121,7 @@ def _with_data(server: Server, seen: Observed) -> Server:
     if not seen.data_path:
         return server
     data = next((mount for mount in server.container.mounts if mount.path == seen.data_mount_point), None)
-    durability = server.store.durability(server.container, Pod(data is not None, keeps_hostname(server.workload)))
+    durability = server.store.durability(server.container, ServerPod(data is not None, keeps_hostname(server.workload)))
     return replace(server, data_path=seen.data_path, data=data, data_path_is_guess=False, durability=durability)
 
 
@@ -129,7 +129,7 @@ def _with_settings(server: Server, settings: SettingValues | None) -> Server:
     store = server.store
     if settings is None or store.tuning is None:
         return server
-    pod = Pod(server.data is not None, keeps_hostname(server.workload))
+    pod = ServerPod(server.data is not None, keeps_hostname(server.workload))
     return replace(
         server,
         obstacle=store.reported_obstacle(settings) or server.obstacle,

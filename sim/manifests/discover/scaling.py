@@ -15,7 +15,7 @@ from sim.manifests.read.values import entries
 from sim.support.plain import at
 
 
-class Limit(Enum):
+class ScalingLimit(Enum):
     SERVER = auto()
     """A second pod of a database, broker or cache has other data, unless replication is set up."""
     VOLUME = auto()
@@ -31,30 +31,30 @@ class Obstacle:
     ``what`` names it in a sentence: ``PostgreSQL``, ``the PVC uploads``, ``hostPort 80``.
     """
 
-    limit: Limit
+    limit: ScalingLimit
     what: str
 
     @property
     def is_about_data(self) -> bool:
         """Whether it holds on any cluster. The others only ask for a node that has none of the workload's pods."""
-        return self.limit in {Limit.SERVER, Limit.VOLUME}
+        return self.limit in {ScalingLimit.SERVER, ScalingLimit.VOLUME}
 
 
 def replica_obstacle(inventory: Inventory, workload: Workload) -> Obstacle | None:
     """Why raising ``replicas`` would not give the workload a second working pod; None if the manifests show nothing."""
     if servers := servers_in(inventory, workload):
-        return Obstacle(Limit.SERVER, servers[0].store.title)
+        return Obstacle(ScalingLimit.SERVER, servers[0].store.title)
     if obstacle := volume_obstacle(workload):
         return obstacle
     templates = [pvc for pvc in _unshared_pvcs(workload).values() if workload.replicas <= 1]
-    return Obstacle(Limit.VOLUME, f"the PVC {templates[0]}") if templates else None
+    return Obstacle(ScalingLimit.VOLUME, f"the PVC {templates[0]}") if templates else None
 
 
 def surge_obstacle(inventory: Inventory, workload: Workload) -> Obstacle | None:
     """Why an update may be unable to start a new pod beside the old ones; None if the manifests show nothing."""
     for server in servers_in(inventory, workload):
         if not (server.durability.is_cache or is_declared_cache(server)):
-            return Obstacle(Limit.SERVER, server.store.title)
+            return Obstacle(ScalingLimit.SERVER, server.store.title)
     return volume_obstacle(workload) or placement_obstacle(workload)
 
 
@@ -66,18 +66,18 @@ def volume_obstacle(workload: Workload) -> Obstacle | None:
     named_by_all = [at(volume, "name") for volume in entries(workload.spec.get("volumes"))]
     for volume, pvc in _unshared_pvcs(workload).items():
         if volume in named_by_all:
-            return Obstacle(Limit.VOLUME, f"the PVC {pvc}")
+            return Obstacle(ScalingLimit.VOLUME, f"the PVC {pvc}")
     if volume := workload.traits.host_data_volume:
-        return Obstacle(Limit.VOLUME, f"the hostPath volume {volume}")
+        return Obstacle(ScalingLimit.VOLUME, f"the hostPath volume {volume}")
     return None
 
 
 def placement_obstacle(workload: Workload) -> Obstacle | None:
     """What allows only one of its pods on a node. The manifests do not say whether a node is free."""
     if port := workload.traits.host_port:
-        return Obstacle(Limit.HOST_PORT, f"hostPort {port}")
+        return Obstacle(ScalingLimit.HOST_PORT, f"hostPort {port}")
     if workload.traits.repels_own_pods:
-        return Obstacle(Limit.ANTI_AFFINITY, "its required podAntiAffinity")
+        return Obstacle(ScalingLimit.ANTI_AFFINITY, "its required podAntiAffinity")
     return None
 
 

@@ -30,7 +30,7 @@ _MADE_UP_HOST = re.compile(rf"(?:http://)?(?:[a-z]+\.)?{re.escape(MADE_UP_DOMAIN
 
 
 @dataclass(slots=True)
-class Findings:
+class SecretFields:
     """What the fields of objects, or of a chart's values, hold. The other fields are those of :class:`.Gate`."""
 
     secrets: set[str] = field(default_factory=set)
@@ -100,7 +100,7 @@ class Findings:
 
 def learn_objects(objects: Objects) -> set[str]:
     """Tells the gate what Secrets hold, and the passwords that are written elsewhere. Returns them."""
-    findings = Findings()
+    findings = SecretFields()
     for object_id, data in objects.items():
         findings.add_object(object_id, data)
     findings.tell_gate()

@@ -10,7 +10,7 @@ from pathlib import PurePosixPath
 from sim.manifests.discover.model import Server, Service, Workload
 from sim.manifests.discover.recognition import Recognition, recognize
 from sim.servers.discovered.container import Container, Mount, parse_image, text_of
-from sim.servers.discovered.store import DataDirectory, Listener, Pod, Store
+from sim.servers.discovered.store import DataDirectory, Listener, ServerPod, Store
 from sim.support.plain import at
 
 
@@ -51,7 +51,7 @@ def server_in(found: Recognition, workload: Workload, container: Container, serv
         data_path=directory.path,
         data=data,
         recognized_by=found.by,
-        durability=store.durability(container, Pod(data is not None, keeps_hostname(workload))),
+        durability=store.durability(container, ServerPod(data is not None, keeps_hostname(workload))),
         known_image=found.by_image,
         port_is_guess=port_is_guess,
         data_path_is_guess=directory.is_guess or container.has_unread_settings,

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from sim.manifests.discover.containers import Sources, at, read_containers
+from sim.manifests.discover.containers import ReferencedObjects, at, read_containers
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.discover.supplied import OUTSIDE_NAMES
 from sim.manifests.discover.traits import TraitReader
@@ -23,7 +23,7 @@ _POD_NAME, _POD_INDEX = "statefulset.kubernetes.io/pod-name", "apps.kubernetes.i
 
 
 def read_workloads(objects: Objects) -> Iterator[Workload]:
-    sources = Sources(objects)
+    sources = ReferencedObjects(objects)
     scaled = fewest_replicas(objects)
     traits = TraitReader(objects)
     for known, data in objects.items():

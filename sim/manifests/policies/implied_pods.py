@@ -13,7 +13,6 @@ from sim.policies.label_index import LabelIndex
 from sim.policies.objects import (
     EVERYTHING,
     NAMESPACE_NAME_LABEL,
-    Cluster,
     Direction,
     LabelSelector,
     Namespace,
@@ -21,14 +20,15 @@ from sim.policies.objects import (
     Operator,
     Peer,
     Pod,
+    PolicyCluster,
 )
 
 _ELSEWHERE = "elsewhere"
 _LONG_NAME = 34
-_TELLING = ("app.kubernetes.io/name", "app", "k8s-app", "name", "app.kubernetes.io/component", "component", "role")
+_SIGNIFICANT = ("app.kubernetes.io/name", "app", "k8s-app", "name", "app.kubernetes.io/component", "component", "role")
 
 
-def with_implied_pods(cluster: Cluster) -> tuple[Cluster, tuple[str, ...]]:
+def with_implied_pods(cluster: PolicyCluster) -> tuple[PolicyCluster, tuple[str, ...]]:
     """The cluster with placeholders for missing namespaces and pods (without addresses), and those pods' full names."""
     implied: list[str] = []
     # In a namespace with policies but no pods, a pod without labels shows what is closed to pods that no rule selects.
@@ -71,7 +71,7 @@ def _spoken_of(policy: NetworkPolicy) -> Iterator[tuple[str | LabelSelector, Lab
             yield peer.namespace_selector or policy.namespace, peer.pod_selector or EVERYTHING
 
 
-def _with_one(cluster: Cluster, where: str | LabelSelector, pods: LabelSelector) -> tuple[Cluster, str]:
+def _with_one(cluster: PolicyCluster, where: str | LabelSelector, pods: LabelSelector) -> tuple[PolicyCluster, str]:
     candidates = [each for each in cluster.namespaces if _is(each, where)]
     names = {each.name for each in candidates}
     if any(pod.namespace in names and pods.matches(pod.labels) for pod in cluster.pods):
@@ -108,6 +108,6 @@ def _name(selector: LabelSelector, labels: Mapping[str, str], taken: Collection[
     full = f"[{selector}]" if labels else "[no labels]"
     if len(full) <= _LONG_NAME:
         return full
-    key = next((key for key in _TELLING if key in labels), None)
+    key = next((key for key in _SIGNIFICANT if key in labels), None)
     short = full if key is None else f"[{key.rpartition('/')[2]}={labels[key]},…]"
     return full if short in taken else short

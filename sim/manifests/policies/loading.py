@@ -19,7 +19,7 @@ from sim.manifests.policies.manifests import read_policy
 from sim.manifests.read.files import DEPLOYED_AS_ONE, ManifestErrors
 from sim.manifests.workloads import MAX_REPLICAS, WORKLOADS, Workload, read_namespace_object, read_workload
 from sim.policies.name_resolution import notes_on_names
-from sim.policies.objects import Cluster, Namespace, NetworkPolicy, Pod
+from sim.policies.objects import Namespace, NetworkPolicy, Pod, PolicyCluster
 from sim.support.problems import Mark, shown, spell_path
 from sim.support.problems import Path as ProblemPath
 
@@ -30,13 +30,13 @@ _Named = NetworkPolicy | Namespace | Workload
 
 
 @dataclass(frozen=True, slots=True)
-class Manifests:
+class PolicyManifests:
     """``ignored`` counts objects of other kinds; ``notes`` list what was skipped or assumed, and suspicious settings.
 
     ``left_out`` are the notes that remain true wherever the policies are applied.
     """
 
-    cluster: Cluster
+    cluster: PolicyCluster
     workloads: tuple[Workload, ...]
     ignored: Mapping[str, int]
     notes: tuple[str, ...]
@@ -58,7 +58,7 @@ class Written:
     source: Callable[[], str]
 
 
-def manifests_of(objects: Iterable[Written], errors: ManifestErrors, notes: Sequence[str] = ()) -> Manifests:
+def manifests_of(objects: Iterable[Written], errors: ManifestErrors, notes: Sequence[str] = ()) -> PolicyManifests:
     """Raises BadInput, also for the ``errors`` that there are already."""
     reader = _Reader(errors)
     for each in objects:
@@ -146,9 +146,9 @@ class _Reader:
             kinds = ", ".join(f"{count} {kind}" for kind, count in sorted(self.elsewhere.items()))
             yield f"not evaluated, although they also control traffic: {kinds}"
 
-    def result(self, left_out: Sequence[str]) -> Manifests:
-        told = list(left_out)
-        told += (
+    def result(self, left_out: Sequence[str]) -> PolicyManifests:
+        notes = list(left_out)
+        notes += (
             f"{each.kind} {each.namespace}/{each.name}: {MAX_REPLICAS} of {each.replicas} replicas"
             for each in self.workloads
             if each.replicas > MAX_REPLICAS
@@ -156,16 +156,16 @@ class _Reader:
         pods = _distinct(self.workloads, _selected_keys(self.policies))
         used = {pod.namespace for pod in pods} | {policy.namespace for policy in self.policies}
         namespaces = {name: Namespace.named(name) for name in used} | self.namespaces
-        cluster = Cluster(
+        cluster = PolicyCluster(
             tuple(namespaces[name] for name in sorted(namespaces)), tuple(pods), tuple(self.policies), (NODE_ADDRESS,)
         )
         cluster, implied = with_implied_pods(cluster)
         if implied:
-            told.append(f"selected by policies, not in these manifests: {', '.join(implied)}")
+            notes.append(f"selected by policies, not in these manifests: {', '.join(implied)}")
         cluster = replace(cluster, pods=tuple(_addressed(cluster.pods)))
-        told += notes_on_names(cluster)
+        notes += notes_on_names(cluster)
         ignored = dict(sorted(self.ignored.items()))
-        return Manifests(cluster, tuple(self.workloads), ignored, tuple(told), tuple(left_out))
+        return PolicyManifests(cluster, tuple(self.workloads), ignored, tuple(notes), tuple(left_out))
 
 
 def _selected_keys(policies: Iterable[NetworkPolicy]) -> set[str]:

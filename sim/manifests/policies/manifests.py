@@ -26,10 +26,10 @@ from sim.policies.objects import (
     NetworkPolicy,
     Operator,
     Peer,
+    PolicyRule,
     PortRule,
     Protocol,
     Requirement,
-    Rule,
     resolved_policy_types,
 )
 
@@ -149,10 +149,10 @@ def _policy_types(field: Field, *, has_egress_rules: bool) -> tuple[Direction, .
     return tuple(direction for word, direction in _DIRECTIONS.items() if word in written)
 
 
-def _rule(field: Field, peers: str) -> Rule:
+def _rule(field: Field, peers: str) -> PolicyRule:
     field.mapping((peers, "ports"))
     found = (_peer(entry) for entry in field.child(peers).items())
-    return Rule(
+    return PolicyRule(
         tuple(peer for peer in found if peer is not None),
         tuple(_port(entry) for entry in field.child("ports").items()),
     )

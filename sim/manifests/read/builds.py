@@ -14,8 +14,16 @@ from sim.manifests.discover.unread_secrets import secrets_in_env_file, secrets_i
 from sim.manifests.read.documents import Parsed, ParsedText, Prepare, parse_objects
 from sim.manifests.read.files import SUFFIXES, ManifestErrors, read_text
 from sim.manifests.read.kustomizations import BuildInputs
-from sim.manifests.read.kustomize import CRASHED, ORIGIN, OUTSIDE_ITS_FOLDER, Build, Recipe, build, origin_file
-from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread
+from sim.manifests.read.kustomize import (
+    CRASHED,
+    ORIGIN,
+    OUTSIDE_ITS_FOLDER,
+    KustomizeOutput,
+    Recipe,
+    build,
+    origin_file,
+)
+from sim.manifests.read.manifest_set import FieldPath, Location, Manifest, ManifestSet, Unread, UnreadCause
 from sim.manifests.read.partial_builds import build_without
 from sim.manifests.read.repository import Repository
 from sim.manifests.read.values import mapping
@@ -62,7 +70,11 @@ def read_build(recipe: Recipe, inputs: BuildInputs, prepare: Prepare = str, file
         return replace(found, failures=[refusal, *found.failures])
     absent = [
         Unread(
-            Cause.UNAVAILABLE, Location(missing.file, missing.line), missing.why, inputs.next_step, names=missing.names
+            UnreadCause.UNAVAILABLE,
+            Location(missing.file, missing.line),
+            missing.why,
+            inputs.next_step,
+            names=missing.names,
         )
         for missing in inputs.absent
     ]
@@ -73,9 +85,9 @@ def read_build(recipe: Recipe, inputs: BuildInputs, prepare: Prepare = str, file
     _learn_unbuilt_secrets(built.error, inputs, files)
     failure = _failure(built, inputs, files)
     if built.error == CRASHED:
-        failure = replace(failure, cause=Cause.UNAVAILABLE, next_step="install a newer kubectl or kustomize")
+        failure = replace(failure, cause=UnreadCause.UNAVAILABLE, next_step="install a newer kubectl or kustomize")
     elif "--enable-helm" in built.error or "external plugins disabled" in built.error:
-        failure = replace(failure, cause=Cause.UNAVAILABLE, next_step="build it yourself, and verify the output")
+        failure = replace(failure, cause=UnreadCause.UNAVAILABLE, next_step="build it yourself, and verify the output")
     elif absent and _NO_TARGET.search(built.error):  # a patch for what is absent
         failure = replace(absent[0], message=f"{absent[0].message}, and the rest does not build without it", names=None)
         absent = absent[1:]
@@ -95,14 +107,14 @@ def _learn_unbuilt_secrets(error: str, inputs: BuildInputs, files: _Files) -> No
 
 def _problems(inputs: BuildInputs) -> Iterator[Unread]:
     for file, problem in inputs.problems:
-        yield Unread(Cause.NOT_BUILT, Location(file, problem.mark.line), problem.message, inputs.next_step)
+        yield Unread(UnreadCause.NOT_BUILT, Location(file, problem.mark.line), problem.message, inputs.next_step)
 
 
 def _outside(recipe: Recipe, inputs: BuildInputs) -> Iterator[Unread]:
     root = Repository.around(recipe.folder).root
     for file in (file for file in inputs.files if not file.is_relative_to(root)):
         message = f"{file.name} is outside the repository, and is not read"
-        yield Unread(Cause.NOT_BUILT, Location(inputs.first), message, "move it into the repository")
+        yield Unread(UnreadCause.NOT_BUILT, Location(inputs.first), message, "move it into the repository")
 
 
 class _Files:
@@ -128,7 +140,7 @@ def _require_shallow_sources(inputs: BuildInputs, files: _Files) -> None:
             raise TooDeepError(file)
 
 
-def _read(output: Build, inputs: BuildInputs, files: _Files, prepare: Prepare) -> ManifestSet:
+def _read(output: KustomizeOutput, inputs: BuildInputs, files: _Files, prepare: Prepare) -> ManifestSet:
     parsed = parse_objects(output.text, prepare)
     if parsed.too_deep_line:
         _require_shallow_sources(inputs, files)
@@ -147,7 +159,9 @@ def _read(output: Build, inputs: BuildInputs, files: _Files, prepare: Prepare) -
         for document, origin in zip(parsed.objects, origins, strict=True)
     ]
     own = Location(inputs.first)
-    failures = [Unread(Cause.INVALID, own, f"in what kustomize builds: {error.message}") for error in parsed.errors]
+    failures = [
+        Unread(UnreadCause.INVALID, own, f"in what kustomize builds: {error.message}") for error in parsed.errors
+    ]
     namespaces: set[str] = set()
     for file in inputs.files:
         text = files.text(file)
@@ -177,7 +191,7 @@ def _is_blamed(file: Path, error: str, named: set[str], files: _Files) -> bool:
     return "patch" in error.lower() and any(document.id.name in named for document in files.parsed(file).objects)
 
 
-def _failure(output: Build, inputs: BuildInputs, files: _Files) -> Unread:
+def _failure(output: KustomizeOutput, inputs: BuildInputs, files: _Files) -> Unread:
     """Kustomize names no line. It is that of a listed file's syntax error, or of the entry that the message names."""
     missing = _MISSING.search(output.error)
     reason = f"{missing[1]}: no such file or folder" if missing else _WRAPPING.sub("", output.error)
@@ -188,7 +202,7 @@ def _failure(output: Build, inputs: BuildInputs, files: _Files) -> Unread:
             if file.suffix in SUFFIXES and (file.name in output.error or file in inputs.kustomizations):
                 errors = [error for error in files.parsed(file).errors if not error.message.endswith(": required")]
                 if errors:
-                    return Unread(Cause.NOT_BUILT, Location(file, errors[0].line), errors[0].message)
+                    return Unread(UnreadCause.NOT_BUILT, Location(file, errors[0].line), errors[0].message)
     named = {word.rpartition("/")[2] for word in _WORD.findall(reason)}
     named |= {part for word in named for part in word.split(".")}
     culprits = {file.name for file in inputs.files if _is_blamed(file, output.error, named, files)}
@@ -202,8 +216,8 @@ def _failure(output: Build, inputs: BuildInputs, files: _Files) -> Unread:
             for number, line in enumerate(files.text(file).split("\n"), 1):
                 written = {word.rpartition("/")[2] for word in _WORD.findall(line.partition("#")[0])}
                 if written & words and not line.startswith("apiVersion"):
-                    return Unread(Cause.NOT_BUILT, Location(file, number), message, output.next_step)
-    return Unread(Cause.NOT_BUILT, Location(inputs.first), message, output.next_step)
+                    return Unread(UnreadCause.NOT_BUILT, Location(file, number), message, output.next_step)
+    return Unread(UnreadCause.NOT_BUILT, Location(inputs.first), message, output.next_step)
 
 
 class _Tracer:

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.manifests.read.chart_values import document_of
-from sim.manifests.read.manifest_set import Cause, Location, Unread
+from sim.manifests.read.manifest_set import Location, Unread, UnreadCause
 from sim.manifests.read.repository import CHART_FILE, Repository
 from sim.support.marked_yaml import Plain
 from sim.support.plain import at, entries, mapping
@@ -120,7 +120,7 @@ class _Copy:
                 message = f"the dependency {name} {why}"
                 names = frozenset({name, alias, *self._overridden_names(alias)})
                 self.chart.absent.append(
-                    Unread(Cause.UNAVAILABLE, Location(file, line), message, next_step, names=names, part=name)
+                    Unread(UnreadCause.UNAVAILABLE, Location(file, line), message, next_step, names=names, part=name)
                 )
         for file, gone in dropped.items():
             data = dict(mapping(document_of(file).data))

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from sim.manifests.read.files import MAX_VALUES, ManifestErrors, read_text
-from sim.manifests.read.manifest_set import Cause, Location, Unread
+from sim.manifests.read.manifest_set import Location, Unread, UnreadCause
 from sim.manifests.read.values import mapping
 from sim.nesting import TooDeepError
 from sim.support.marked_yaml import MarkedDocument, nests_too_deeply, read_marked_documents
@@ -37,14 +37,16 @@ def ignored_values(folder: Path, given: Sequence[Path]) -> Iterator[Unread]:
         for document in read_marked_documents(text, max_values=MAX_VALUES, extended=True):
             for problem in (problem for problem in document.problems if problem.message.startswith("duplicate key")):
                 yield Unread(
-                    Cause.IGNORED, Location(file, problem.mark.line), f"{spell_path(problem.path)}: {problem.message}"
+                    UnreadCause.IGNORED,
+                    Location(file, problem.mark.line),
+                    f"{spell_path(problem.path)}: {problem.message}",
                 )
             used = {*named, *_WITH_ANCHOR.findall(text), *_IN_A_VALUE.findall(text + text_of(own))}
             for key, value in mapping(document.data).items() if whole else ():
                 if key not in used and (file != own or mapping(value).get("enabled") is True):
                     line = document.position((key,)).key.line
                     message = f"no template of chart {folder.name} reads {key}"
-                    yield Unread(Cause.IGNORED, Location(file, line), message, path=(key,), ignored_by=folder)
+                    yield Unread(UnreadCause.IGNORED, Location(file, line), message, path=(key,), ignored_by=folder)
 
 
 def _keys_of_dependencies(folder: Path) -> Iterator[str]:

@@ -24,7 +24,7 @@ from sim.manifests.discover.unread_secrets import secrets_in_text
 from sim.manifests.read.chart_dependencies import Chart, with_dependencies
 from sim.manifests.read.chart_values import document_of, ignored_values, require_shallow_values, text_of
 from sim.manifests.read.documents import parse_objects
-from sim.manifests.read.manifest_set import Beyond, Cause, Location, Manifest, ManifestSet, Release, Unread
+from sim.manifests.read.manifest_set import Beyond, Location, Manifest, ManifestSet, Release, Unread, UnreadCause
 from sim.manifests.read.pipelines import given_by_pipeline, is_misspelt_value, left_empty, line_at
 from sim.manifests.read.placeholders import made_up
 from sim.manifests.read.preconditions import BUILT_IN_KINDS, apis_asked_for, has_remote_schema, value_asked_for
@@ -96,7 +96,9 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     for sign, what in ((_LIBRARY, "a library chart"), (_SCAFFOLD, "a scaffold for new charts")):
         if sign.search(text_of(own.file)):
             if options.is_complete or options.is_named:
-                unread = Unread(Cause.UNAVAILABLE, own, f"{folder.name} is {what}, and cannot be installed as it is")
+                unread = Unread(
+                    UnreadCause.UNAVAILABLE, own, f"{folder.name} is {what}, and cannot be installed as it is"
+                )
                 return ManifestSet([folder], (), [unread], entries=frozenset({own.file}))
             note = f"skipped, because it is {what}: {folder.name}"
             return ManifestSet([folder], (), notes=[note], entries=frozenset({own.file}))
@@ -112,7 +114,7 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         raise
     except BadInput as error:
         message = f"a Helm chart, which must be rendered first: {error.what}"
-        failure = Unread(Cause.NOT_BUILT, own, message, error.next_step)
+        failure = Unread(UnreadCause.NOT_BUILT, own, message, error.next_step)
         return ManifestSet([folder], (), [failure], entries=frozenset({own.file}))
     entries = frozenset(path / CHART_FILE for path in (folder, *chart.local.values()))
     if rendered.returncode:
@@ -143,22 +145,22 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     ]
     errors = [  # of a repeated key helm takes the later value, and many charts depend on that
         Unread(
-            Cause.IGNORED if error.repeated_key else Cause.INVALID,
+            UnreadCause.IGNORED if error.repeated_key else UnreadCause.INVALID,
             Location(templates.file(error.offset)),
             f"in what helm renders: {_OUTPUT_LINE.sub('', error.message)}",
             doubtful=error.is_about_a_tag,
         )
         for error in parsed.errors
     ]
-    failures = [*(error for error in errors if error.cause is Cause.INVALID), *chart.absent]
+    failures = [*(error for error in errors if error.cause is UnreadCause.INVALID), *chart.absent]
     ignored = [
-        *(error for error in errors if error.cause is Cause.IGNORED),
+        *(error for error in errors if error.cause is UnreadCause.IGNORED),
         *ignored_values(folder, options.values),
         *demanded,
     ]
     if has_remote_schema(folder):
         message = f"the values of the chart {folder.name} were not validated: helm would download parts of their schema"
-        ignored.append(Unread(Cause.UNAVAILABLE, own, message, "helm lint", not_checked=NotChecked.OUTSIDE))
+        ignored.append(Unread(UnreadCause.UNAVAILABLE, own, message, "helm lint", not_checked=NotChecked.OUTSIDE))
     around = Beyond(charts=frozenset(name for missing in chart.absent for name in missing.names or ()))
     given = ", ".join(value.name for value in options.values) or (
         "its release's values" if options.inline else "its default values"
@@ -191,7 +193,7 @@ def _explain_failure(failure: Unread, chart: Chart, options: ChartOptions, *, ha
         return replace(chart.absent[0], message=f"{chart.absent[0].message}, and the chart needs it", names=None)
     lacks_a_value = _DEMANDED.search(failure.message) or (has_made_up and _ABOUT_A_VALUE.search(failure.message))
     if lacks_a_value and not options.is_complete:
-        return replace(failure, cause=Cause.UNAVAILABLE, next_step="give the value with --set or --values")
+        return replace(failure, cause=UnreadCause.UNAVAILABLE, next_step="give the value with --set or --values")
     return failure
 
 
@@ -254,7 +256,7 @@ def _render_chart(
             return refusal or rendered, [] if rendered.stderr == first_error else list(demanded.values())
         for name in names:
             message = f"the value {name} is given when the chart is installed; what depends on it is not checked"
-            demanded[name] = Unread(Cause.UNAVAILABLE, place, message, f"--set {name}=VALUE", lacking_value=name)
+            demanded[name] = Unread(UnreadCause.UNAVAILABLE, place, message, f"--set {name}=VALUE", lacking_value=name)
 
 
 def _missing_values(folder: Path, options: ChartOptions, stderr: str) -> tuple[list[str], Location]:
@@ -345,4 +347,6 @@ def _failure(folder: Path, options: ChartOptions, stderr: str) -> Unread:
         named = next((file for file in files if file.name in reason and file.is_file()), location.file)
         location = Location(named, int(line[1]) if line else 1)
     message = f"helm: {GATE.safeguard(reason)[:_SHOWN_ERROR] or 'no reason given'}"
-    return Unread(Cause.NOT_BUILT, location, message, next_step, is_syntax_error=bool(_SYNTAX_ERROR.match(reason)))
+    return Unread(
+        UnreadCause.NOT_BUILT, location, message, next_step, is_syntax_error=bool(_SYNTAX_ERROR.match(reason))
+    )

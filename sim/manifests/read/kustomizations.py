@@ -39,7 +39,7 @@ _LISTED_FILES = 10
 
 
 @dataclass(frozen=True, slots=True)
-class Absent:
+class AbsentEntry:
     """An entry of a kustomization that cannot be had here. ``path`` leads to what a build has to leave out."""
 
     file: Path
@@ -58,7 +58,7 @@ class BuildInputs:
     files: tuple[Path, ...]
     problems: tuple[tuple[Path, Problem], ...]
     next_step: str
-    absent: tuple[Absent, ...] = ()
+    absent: tuple[AbsentEntry, ...] = ()
 
     @property
     def first(self) -> Path:
@@ -67,7 +67,7 @@ class BuildInputs:
 
 
 @dataclass(frozen=True, slots=True)
-class Sources:
+class FolderSources:
     """``builds`` are folders to build with kustomize, from ``used`` files; ``files`` are manifests to read directly."""
 
     builds: Mapping[Path, BuildInputs]
@@ -85,7 +85,7 @@ class _Kustomization:
     charts: bool = False
     remote: bool = False
     problems: list[Problem] = field(default_factory=list)
-    absent: list[Absent] = field(default_factory=list)
+    absent: list[AbsentEntry] = field(default_factory=list)
 
 
 def kustomization_in(folder: Path) -> Path | None:
@@ -101,10 +101,10 @@ def inputs_of(folders: Sequence[Path], files: Sequence[Path] = ()) -> BuildInput
     return replace(inputs, files=(*inputs.files, *files))
 
 
-def sources_of(root: Path, errors: ManifestErrors, skip: Callable[[Path], bool] = lambda _: False) -> Sources:
+def sources_of(root: Path, errors: ManifestErrors, skip: Callable[[Path], bool] = lambda _: False) -> FolderSources:
     """What to build and read under ``root``, outside the folders to ``skip``. Raises BadInput."""
     if root.is_file():
-        return Sources({}, (root,)) if root.name not in NAMES else sources_of(root.parent, errors)
+        return FolderSources({}, (root,)) if root.name not in NAMES else sources_of(root.parent, errors)
     own = kustomization_in(root) if root.is_dir() else None
     files = found_files(root, bounded=own is None, skip=skip)
     reader = _Reader()
@@ -121,7 +121,7 @@ def sources_of(root: Path, errors: ManifestErrors, skip: Callable[[Path], bool] 
     plain = () if own is not None else tuple(file for file in files if file not in governed)
     used = {file for folder in reader.reached(builds) for file in reader.known[folder].files}
     inputs = {folder: reader.inputs(folder) for folder in builds}
-    return Sources(inputs, plain, tuple(_unlisted(list(governed), reader, errors)), tuple(sorted(used)))
+    return FolderSources(inputs, plain, tuple(_unlisted(list(governed), reader, errors)), tuple(sorted(used)))
 
 
 def _is_governed(file: Path, root: Path, known: Iterable[Path]) -> bool:
@@ -265,7 +265,7 @@ def _look_up(kustomization: _Kustomization, entry: Field, *, resource: bool) -> 
 def _leave_out(kustomization: _Kustomization, entry: Field, why: str, *, is_secret: bool = False) -> None:
     line = entry.document.position(entry.path).value.line
     names = frozenset[str]() if is_secret else None
-    kustomization.absent.append(Absent(kustomization.file, line, entry.path[:2], why, names))
+    kustomization.absent.append(AbsentEntry(kustomization.file, line, entry.path[:2], why, names))
 
 
 def _why_made_elsewhere(folder: Path, text: str) -> str:

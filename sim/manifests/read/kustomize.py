@@ -54,7 +54,7 @@ class Recipe:
 
 
 @dataclass(frozen=True, slots=True)
-class Build:
+class KustomizeOutput:
     """The YAML output for a folder, or kustomize's error message."""
 
     folder: Path
@@ -76,7 +76,7 @@ def build_yourself(folder: Path, flags: str = "") -> str:
     return f"kubectl kustomize{flags} {shlex.quote(str(folder))} > built.yaml, then name that file"
 
 
-def build(recipe: Recipe) -> Build:
+def build(recipe: Recipe) -> KustomizeOutput:
     """Each object has the annotation ``ORIGIN``; see ``origin_file``. Raises RigError when kubectl cannot be had."""
     built = _build_with_origins(_command(), recipe)
     if built.error != CRASHED:
@@ -98,7 +98,7 @@ def _command() -> tuple[str, ...]:
     return (str(Path(kustomize).absolute()), "build") if kustomize else (str(program_path("kubectl")), "kustomize")
 
 
-def _build_with_origins(command: Sequence[str], recipe: Recipe) -> Build:
+def _build_with_origins(command: Sequence[str], recipe: Recipe) -> KustomizeOutput:
     if recipe.unrestricted:
         command = (*command, "--load-restrictor=LoadRestrictionsNone")
     with tempfile.TemporaryDirectory(prefix="sim-kustomize-") as name:
@@ -119,10 +119,10 @@ def _build_with_origins(command: Sequence[str], recipe: Recipe) -> Build:
         alone = _build(command, recipe.folder)  # for a message that does not speak of the outer kustomization
         if alone.error or not (recipe.fields or recipe.components):
             return alone
-    return Build(recipe.folder, built.text, built.error)
+    return KustomizeOutput(recipe.folder, built.text, built.error)
 
 
-def _build(command: Sequence[str], folder: Path) -> Build:
+def _build(command: Sequence[str], folder: Path) -> KustomizeOutput:
     try:
         ended = subprocess.run(
             [*command, str(folder)],
@@ -133,12 +133,12 @@ def _build(command: Sequence[str], folder: Path) -> Build:
             check=False,
         )
     except subprocess.TimeoutExpired:
-        return Build(folder, error=_TOO_LONG)
+        return KustomizeOutput(folder, error=_TOO_LONG)
     except OSError as error:
-        return Build(folder, error=f"{command[0]} cannot be run: {error.strerror}")
+        return KustomizeOutput(folder, error=f"{command[0]} cannot be run: {error.strerror}")
     if ended.returncode:
-        return Build(folder, error=_reason(ended.stderr.decode(errors="replace")))
-    return Build(folder, ended.stdout.decode(errors="replace"))
+        return KustomizeOutput(folder, error=_reason(ended.stderr.decode(errors="replace")))
+    return KustomizeOutput(folder, ended.stdout.decode(errors="replace"))
 
 
 def _reason(stderr: str) -> str:

@@ -37,7 +37,7 @@ class Location:
         return str(self.file.relative_to(base) if self.file.is_relative_to(base) else self.file)
 
 
-class Cause(StrEnum):
+class UnreadCause(StrEnum):
     INVALID = "invalid"
     """Not YAML, not a Kubernetes object, or past a limit of size or aliases."""
     NOT_BUILT = "not-built"
@@ -69,7 +69,7 @@ class Unread:
     have several sources. ``not_checked``: why it does not keep a run from passing.
     """
 
-    cause: Cause
+    cause: UnreadCause
     location: Location
     message: str
     next_step: str = ""
@@ -90,7 +90,7 @@ class Unread:
         """Whether objects or fields are deployed that sim has not seen as they will be."""
         if self.was_read or self.not_checked:
             return False
-        return self.cause in {Cause.INVALID, Cause.NOT_BUILT, Cause.UNAVAILABLE, Cause.GUESSED}
+        return self.cause in {UnreadCause.INVALID, UnreadCause.NOT_BUILT, UnreadCause.UNAVAILABLE, UnreadCause.GUESSED}
 
     def entry_name(self, base: Path) -> str:
         """Its name in the verdict and in ``sim-accepted.yaml``. It has no line, which the next edit would move."""
@@ -290,7 +290,7 @@ def errors_of(found: ManifestSet, unread: Sequence[Unread]) -> ManifestErrors:
     for problem in unread:
         errors.add(problem.location.file, Mark(problem.location.line, 1), problem.message)
         errors.next_step = (
-            DEPLOYED_AS_ONE if problem.cause is Cause.DUPLICATE else errors.next_step or problem.next_step
+            DEPLOYED_AS_ONE if problem.cause is UnreadCause.DUPLICATE else errors.next_step or problem.next_step
         )
     return errors
 
@@ -326,7 +326,7 @@ def _duplicate(earlier: Manifest, later: Manifest, *, doubtful: bool) -> Unread:
             "name each release with its namespace in sim.toml (sim docs deployments), or give --namespace if they"
             " share one"
         )
-        return Unread(Cause.NAMESPACE_UNKNOWN, second, message, next_step)
+        return Unread(UnreadCause.NAMESPACE_UNKNOWN, second, message, next_step)
     if earlier.piped_source and not first.line:
         where = f"in {earlier.piped_source}"
     elif first.file == second.file and earlier.part != later.part:
@@ -339,4 +339,4 @@ def _duplicate(earlier: Manifest, later: Manifest, *, doubtful: bool) -> Unread:
         if not is_cluster_wide(later.id.kind):
             next_step += ", or name each release with a namespace of its own in sim.toml"
     message = f"a second {later.id}, unlike the first {where}"
-    return Unread(Cause.DUPLICATE, second, message, next_step, doubtful=doubtful)
+    return Unread(UnreadCause.DUPLICATE, second, message, next_step, doubtful=doubtful)

@@ -11,12 +11,12 @@ from pathlib import Path
 
 from sim.manifests.read.chart_values import document_of
 from sim.manifests.read.files import SUFFIXES
-from sim.manifests.read.kustomizations import Absent, BuildInputs
-from sim.manifests.read.kustomize import Build, Recipe, build
+from sim.manifests.read.kustomizations import AbsentEntry, BuildInputs
+from sim.manifests.read.kustomize import KustomizeOutput, Recipe, build
 from sim.support.plain import entries, mapping
 
 
-def build_without(recipe: Recipe, inputs: BuildInputs) -> Build:
+def build_without(recipe: Recipe, inputs: BuildInputs) -> KustomizeOutput:
     """In a copy that has the files at their whole paths, so that origins and messages lead back to them."""
     with tempfile.TemporaryDirectory(prefix="sim-partial-") as name:
         copy = Path(name).resolve()
@@ -41,10 +41,10 @@ def build_without(recipe: Recipe, inputs: BuildInputs) -> Build:
             )
         resources, components = (tuple(map(moved, paths)) for paths in (recipe.resources, recipe.components))
         built = build(replace(recipe, folder=moved(recipe.folder), resources=resources, components=components))
-    return Build(recipe.folder, built.text.replace(str(copy), ""), built.error.replace(str(copy), ""))
+    return KustomizeOutput(recipe.folder, built.text.replace(str(copy), ""), built.error.replace(str(copy), ""))
 
 
-def _without(file: Path, absent: list[Absent]) -> str:
+def _without(file: Path, absent: list[AbsentEntry]) -> str:
     paths = {missing.path for missing in absent}
     kept = {}
     for key, value in mapping(document_of(file).data).items():

@@ -18,7 +18,7 @@ from sim.manifests.read.documents import Parsed, ParseError, Prepare, parse_obje
 from sim.manifests.read.files import ManifestErrors, found_files, read_text
 from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.kustomizations import BuildInputs, kustomization_in, sources_of
-from sim.manifests.read.manifest_set import Cause, FieldPath, Location, Manifest, ManifestSet, Unread, join_sets
+from sim.manifests.read.manifest_set import FieldPath, Location, Manifest, ManifestSet, Unread, UnreadCause, join_sets
 from sim.manifests.read.patches import is_named_like_a_patch, is_patch
 from sim.manifests.read.recognising import may_be_manifest
 from sim.manifests.workloads import WORKLOADS
@@ -94,7 +94,7 @@ def _without_shared_values(found: ManifestSet) -> Iterator[Unread]:
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class FoundSources:
     """What is under ``root``, before it is read. ``charts`` are without those that others of them depend on.
 
     ``is_deployed``: the user has said that all of it is applied.
@@ -109,17 +109,17 @@ class Found:
     is_deployed: bool = False
 
 
-def find_sources(root: Path, options: ChartOptions, skip: Callable[[Path], bool] = lambda _: False) -> Found:
+def find_sources(root: Path, options: ChartOptions, skip: Callable[[Path], bool] = lambda _: False) -> FoundSources:
     """Lists the charts, kustomizations and files below root. Raises BadInput."""
     folder = root.parent if root.name == CHART_FILE else root
     if (folder / CHART_FILE).is_file() and (folder != root or kustomization_in(folder) is None):
-        return Found(root, charts=[folder])
+        return FoundSources(root, charts=[folder])
     sources = sources_of(root, ManifestErrors(root), skip)
     charts = {file.parent for file in sources.files if file.name == CHART_FILE}
     inner = {dependency for chart in charts for dependency in local_dependencies(chart) if dependency != chart}
     inner = inner if inner < charts or not charts <= inner else set()  # a circle is reported when it is rendered
     values = {value.resolve() for value in options.values}
-    return Found(
+    return FoundSources(
         root=root,
         builds={folder: inputs for folder, inputs in sources.builds.items() if charts.isdisjoint(folder.parents)},
         charts=[chart for chart in sorted(charts - inner) if charts.isdisjoint(chart.parents)],
@@ -129,7 +129,7 @@ def find_sources(root: Path, options: ChartOptions, skip: Callable[[Path], bool]
     )
 
 
-def template_files(found: Found, skip: Callable[[Path], bool]) -> list[Path]:
+def template_files(found: FoundSources, skip: Callable[[Path], bool]) -> list[Path]:
     """The files outside of charts and kustomizations that look like manifests, and that a pipeline fills in."""
     if not found.root.is_dir():
         return []
@@ -146,14 +146,16 @@ def unread_templates(templates: Sequence[Path]) -> Iterator[Unread]:
         if _WORKLOAD_KIND.search(text) and not is_rendered:
             message = f"{file.name} is a template of a workload, and was not read"
             next_step = "name that file too, or pipe the rendered manifests into sim"
-            yield Unread(Cause.UNAVAILABLE, Location(file), message, next_step, names=frozenset(_WORD.findall(text)))
+            yield Unread(
+                UnreadCause.UNAVAILABLE, Location(file), message, next_step, names=frozenset(_WORD.findall(text))
+            )
 
 
 def _is_in_chart(file: Path) -> bool:
     return any((folder / CHART_FILE).is_file() for folder in file.parents)
 
 
-def read_found(found: Found, options: ChartOptions, namespace: str, prepare: Prepare = str) -> list[ManifestSet]:
+def read_found(found: FoundSources, options: ChartOptions, namespace: str, prepare: Prepare = str) -> list[ManifestSet]:
     """A set for each build, chart and file, and a last one with the notes."""
     parts = [*read_builds(found.builds, prepare), *(read_chart(chart, options, namespace) for chart in found.charts)]
     files = [read_file(file, prepare, named=found.root) for file in found.files]
@@ -172,7 +174,7 @@ def read_found(found: Found, options: ChartOptions, namespace: str, prepare: Pre
 
 
 def _without_patches(
-    found: Found, files: Sequence[ManifestSet], others: Sequence[ManifestSet]
+    found: FoundSources, files: Sequence[ManifestSet], others: Sequence[ManifestSet]
 ) -> Iterator[ManifestSet]:
     """Empties the files that look whole, but are named like patches and have only objects that others have too.
 
@@ -196,7 +198,7 @@ def _without_patches(
 def _encrypted(file: Path) -> ManifestSet:
     """Such a file has Secrets, as a rule, and so excuses no missing pod or Service."""
     message = f"{file.name} is encrypted, and was not read"
-    unread = Unread(Cause.UNAVAILABLE, Location(file), message, "decrypt it first", names=frozenset())
+    unread = Unread(UnreadCause.UNAVAILABLE, Location(file), message, "decrypt it first", names=frozenset())
     return ManifestSet([file], (), [unread], entries=frozenset({file}))
 
 
@@ -214,7 +216,7 @@ def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) 
             return _encrypted(file)
         return ManifestSet([file], (), notes=[what] if what else [])
     if text is None:
-        failures = [Unread(Cause.INVALID, Location(file, at.line), why) for _, at, why in errors.found]
+        failures = [Unread(UnreadCause.INVALID, Location(file, at.line), why) for _, at, why in errors.found]
         return ManifestSet([file], (), failures, entries=entries)
     parsed = parse_objects(text, prepare).within_limit(file)
     if named not in {None, file} and is_patch(file, text, parsed):
@@ -268,7 +270,7 @@ def _locate(file: Path, written: Parsed, path: FieldPath) -> Location:
 def failure_of(file: Path, error: ParseError, *, is_named: bool) -> Unread:
     place = Location(file, error.line)
     names = frozenset(_WORD.findall(error.text))
-    invalid = Unread(Cause.INVALID, place, error.message, names=names, path=error.path)
+    invalid = Unread(UnreadCause.INVALID, place, error.message, names=names, path=error.path)
     if error.repeated_key:  # kustomize refuses that, but kubectl takes the later value without a word
         next_step = "remove one of them: the earlier has no effect"
         return replace(invalid, next_step=next_step, doubtful=True, names=frozenset(), was_read=True)
@@ -278,13 +280,13 @@ def failure_of(file: Path, error: ParseError, *, is_named: bool) -> Unread:
     if action:
         place = Location(file, error.offset + error.text.count("\n", 0, action.start()) + 1)
         next_step = f"name the folder that has {CHART_FILE}, or the output of 'helm template'"
-        cause = Cause.NOT_BUILT if is_named else Cause.UNAVAILABLE
+        cause = UnreadCause.NOT_BUILT if is_named else UnreadCause.UNAVAILABLE
         message = "a Helm template, which must be rendered first"
         return Unread(cause, place, message, next_step, names=names, is_template=True)
     written = "".join(error.text.split("\n")[error.line - error.offset - 1 : error.line - error.offset])
     if _VARIABLE.search(written) or "{%" in error.text:
         message = "a template, which is not a manifest until it is rendered"
-        return Unread(Cause.UNAVAILABLE, place, message, "name the rendered file", names=names, is_template=True)
+        return Unread(UnreadCause.UNAVAILABLE, place, message, "name the rendered file", names=names, is_template=True)
     return invalid
 
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from sim.manifests.read.kinds import is_custom
-from sim.manifests.read.manifest_set import Beyond, Cause, FieldPath, Manifest, ManifestSet, Unread
+from sim.manifests.read.manifest_set import Beyond, FieldPath, Manifest, ManifestSet, Unread, UnreadCause
 from sim.support.marked_yaml import Plain
 from sim.support.plain import at
 
@@ -97,7 +97,9 @@ def with_made_up_values(found: ManifestSet) -> ManifestSet:
     if len(names) > _NAMED:
         listed += f" and {len(names) - _NAMED} more"
     message = f"no value is known for {listed}: the fields that have them are not checked"
-    remark = Unread(Cause.UNAVAILABLE, first, message, f"--set {min(names)}=VALUE, once for each", part="variables")
+    remark = Unread(
+        UnreadCause.UNAVAILABLE, first, message, f"--set {min(names)}=VALUE, once for each", part="variables"
+    )
     return replace(found, read=read, ignored=[*found.ignored, remark], around=found.around | Beyond(guessed=guessed))
 
 

@@ -10,16 +10,16 @@ from functools import partial
 from pathlib import Path
 
 from sim.errors import BadInput
-from sim.manifests.policies.loading import Manifests, Written, manifests_of
+from sim.manifests.policies.loading import PolicyManifests, Written, manifests_of
 from sim.manifests.read.files import ManifestErrors, holds_deciding_kind, read_text, skimmed
 from sim.manifests.read.kustomizations import kustomization_in
-from sim.manifests.read.manifest_set import Cause, FieldPath, Manifest, ManifestSet, Unread, errors_of
+from sim.manifests.read.manifest_set import FieldPath, Manifest, ManifestSet, Unread, UnreadCause, errors_of
 from sim.manifests.read.paths import read_paths
 
 _TYPE_FIELDS = frozenset({("kind",), ("apiVersion",)})
 
 
-def load_manifests(root: Path) -> Manifests:
+def load_manifests(root: Path) -> PolicyManifests:
     """Reads the policies and pods of everything under ``root``. Raises BadInput with all errors of all files."""
     found = read_paths([root], prepare=skimmed)
     harmless = list(filter(_decides_nothing, found.failures))
@@ -38,7 +38,7 @@ def load_manifests(root: Path) -> Manifests:
     return manifests
 
 
-def policies_and_pods(found: ManifestSet) -> Manifests:
+def policies_and_pods(found: ManifestSet) -> PolicyManifests:
     """Returns the policies and pods of a deployment that has to be valid as a whole. Raises BadInput."""
     errors = errors_of(found, found.unread)
     return manifests_of(_written(list(found.manifests.values()), errors), errors)
@@ -49,7 +49,7 @@ def _decides_nothing(unread: Unread) -> bool:
     file = unread.location.file
     if unread.path in _TYPE_FIELDS or file == kustomization_in(file.parent):
         return False
-    is_plain = unread.cause is Cause.INVALID or unread.is_template
+    is_plain = unread.cause is UnreadCause.INVALID or unread.is_template
     return is_plain and read_text(file, ManifestErrors(file)) is not None and not holds_deciding_kind(file)
 
 

@@ -34,7 +34,7 @@ class Target:
         return bool(self.of(kind) or (self.of("PriorityClass") and self.of("APIService")))
 
 
-class Question(StrEnum):
+class SchedulerQuestion(StrEnum):
     AT_REST = "at rest"
     ROLLOUT = "in a rollout"
     HPA_MAXIMA = "at the HPAs' maxima"
@@ -61,10 +61,10 @@ class Shortfall:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answer:
+class SchedulerAnswer:
     """``lost``: the node or the zone. ``others_pending``: the pods of other workloads that find no node then."""
 
-    question: Question
+    question: SchedulerQuestion
     shortfalls: Sequence[Shortfall] = ()
     preempted: Sequence[ObjectId] = ()
     added_nodes: int = 0
@@ -79,7 +79,7 @@ class Placement:
     ``rejected`` has the API server's words for what cannot be applied, and ``left_out`` why sim could not ask.
     """
 
-    answers: list[Answer] = field(default_factory=list)
+    answers: list[SchedulerAnswer] = field(default_factory=list)
     nodes: Sequence[Object] = ()
     pods: Sequence[Object] = ()
     unloaded: dict[ObjectId, str] = field(default_factory=dict)

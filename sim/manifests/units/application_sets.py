@@ -19,7 +19,7 @@ from sim.manifests.read.documents import parse_objects
 from sim.manifests.read.go_templates import render_templates
 from sim.manifests.read.manifest_set import Manifest, ManifestSet, Unread
 from sim.manifests.read.values import entries, mapping, selector
-from sim.manifests.units.target import Deployer, Scope, Target, elsewhere
+from sim.manifests.units.target import Deployer, Scope, SourceFolder, elsewhere
 from sim.support.marked_yaml import Plain, plain_yaml
 from sim.support.settings.journeys import texts_in
 
@@ -38,17 +38,17 @@ class _NotFollowedError(Exception):
     """An ApplicationSet's generator or template cannot be followed. The message says why."""
 
 
-def _targets(application_set: Manifest, scope: Scope) -> list[Target | Unread]:
+def _targets(application_set: Manifest, scope: Scope) -> list[SourceFolder | Unread]:
     """Returns what it deploys. Each generator is followed or not, apart from the others."""
     generation = _Generation(application_set, scope)
-    found: list[Target | Unread] = []
+    found: list[SourceFolder | Unread] = []
     for index, generator in enumerate(entries(at(application_set.data, "spec", "generators"))):
         try:
             applications = list(generation.applications(generator))
         except _NotFollowedError as error:
             found.append(elsewhere(application_set, f"is not followed: {error}", "spec", "generators", index))
         else:
-            found.append(Target(application_set.part, partial(ManifestSet, (), applications)))
+            found.append(SourceFolder(application_set.part, partial(ManifestSet, (), applications)))
     return found
 
 

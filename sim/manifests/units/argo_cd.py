@@ -16,14 +16,14 @@ from sim.manifests.read.charts import CHART_FILE, read_chart
 from sim.manifests.read.files import SUFFIXES, found_files
 from sim.manifests.read.kustomizations import kustomization_in
 from sim.manifests.read.kustomize import Recipe
-from sim.manifests.read.manifest_set import Cause, FieldPath, Manifest, ManifestSet, Unread
+from sim.manifests.read.manifest_set import FieldPath, Manifest, ManifestSet, Unread, UnreadCause
 from sim.manifests.read.paths import in_namespace
 from sim.manifests.read.placeholders import substituted
 from sim.manifests.read.repository import Repository
 from sim.manifests.units.target import (
     Deployer,
     Scope,
-    Target,
+    SourceFolder,
     as_one_setting,
     beyond_the_limit,
     components_of,
@@ -53,12 +53,12 @@ def _namespace(application: Manifest) -> str:
     return str(at(application.data, "spec", "destination", "namespace") or "")
 
 
-def _targets(application: Manifest, scope: Scope) -> list[Target | Unread]:
+def _targets(application: Manifest, scope: Scope) -> list[SourceFolder | Unread]:
     sources = ((path, source) for path, source in _sources(application) if "path" in source or not source.get("ref"))
     return [target for path, source in sources for target in _targets_of(application, scope, path, source)]
 
 
-def _targets_of(application: Manifest, scope: Scope, path: FieldPath, source: Source) -> list[Target | Unread]:
+def _targets_of(application: Manifest, scope: Scope, path: FieldPath, source: Source) -> list[SourceFolder | Unread]:
     url = str(source.get("repoURL"))
     repository = scope.repository
     if unread := _not_here(application, scope, path, source):
@@ -81,7 +81,7 @@ def _targets_of(application: Manifest, scope: Scope, path: FieldPath, source: So
     else:
         recipe, lacking = _directory(application, folder, path, mapping(source.get("directory")))
     prepare = partial(substituted, scope.variables)
-    target = Target(folder, lambda: in_namespace(read_recipe(recipe, prepare), _namespace(application)))
+    target = SourceFolder(folder, lambda: in_namespace(read_recipe(recipe, prepare), _namespace(application)))
     return [target, *lacking] if recipe.resources or not lacking else [*lacking]
 
 
@@ -121,7 +121,7 @@ def _not_here(application: Manifest, scope: Scope, path: FieldPath, source: Sour
     return None
 
 
-def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, helm: Source) -> Target | Unread:
+def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, helm: Source) -> SourceFolder | Unread:
     repository = scope.repository
     files: list[Path] = []
     referred = {f"${source.get('ref')}": str(source.get("repoURL")) for _, source in _sources(application)}
@@ -134,7 +134,9 @@ def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, h
         files += matching or ()
         if matching is None or not (matching or helm.get("ignoreMissingValueFiles")):
             message = f"Application {application.id.name}: {written} is not a file of this repository"
-            return Unread(Cause.NOT_BUILT, application.locate(*path, "helm", "valueFiles"), message, "correct the path")
+            return Unread(
+                UnreadCause.NOT_BUILT, application.locate(*path, "helm", "valueFiles"), message, "correct the path"
+            )
     values = json.dumps(helm["valuesObject"]) if helm.get("valuesObject") else str(helm.get("values") or "")
     inline = [("", values)] if values else []
     for parameter in map(mapping, entries(helm.get("parameters"))):
@@ -155,7 +157,7 @@ def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, h
         application=application,
     )
     namespace = _namespace(application)
-    return Target(folder, lambda: in_namespace(read_chart(folder, options, namespace), namespace))
+    return SourceFolder(folder, lambda: in_namespace(read_chart(folder, options, namespace), namespace))
 
 
 def _with_own_names(application: Manifest, text: str) -> str:
@@ -212,7 +214,7 @@ def _contradictions(application: Manifest, deployed: ManifestSet) -> Sequence[Un
     if not wanted or not own or wanted in own:
         return ()
     message = f"Application {application.id.name} names the namespace {wanted}, but its workloads go to {min(own)}"
-    return [Unread(Cause.CONTRADICTION, application.locate("spec", "destination", "namespace"), message)]
+    return [Unread(UnreadCause.CONTRADICTION, application.locate("spec", "destination", "namespace"), message)]
 
 
 APPLICATION = Deployer(

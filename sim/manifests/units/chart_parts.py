@@ -8,7 +8,7 @@ from pathlib import Path
 
 from sim.manifests.read.charts import CHART_FILE, DEFAULT_RELEASE, ChartOptions, read_chart
 from sim.manifests.read.installers import Installation, installations_of
-from sim.manifests.read.manifest_set import Cause, Location, ManifestSet, Unread
+from sim.manifests.read.manifest_set import Location, ManifestSet, Unread, UnreadCause
 from sim.manifests.read.paths import in_namespace
 from sim.manifests.read.recognising import environment_in, environment_named
 from sim.manifests.read.repository import Repository
@@ -110,7 +110,7 @@ class _Chart:
         if guess.lacks_values:
             gives = f"{guess.script.name} gives it" if guess.script else "it requires"
             message = f"the chart {self._folder.name} was rendered without the values that {gives}"
-            lacking = Unread(Cause.GUESSED, Location(self._folder / CHART_FILE), message)
+            lacking = Unread(UnreadCause.GUESSED, Location(self._folder / CHART_FILE), message)
             found = replace(found, ignored=[*found.ignored, lacking])
         return Part(self._folder, found, guesses=(guess,))
 

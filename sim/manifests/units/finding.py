@@ -18,7 +18,7 @@ from sim.manifests.read.encrypted import with_generated_values
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import Beyond, FieldPath, Manifest, ManifestSet, join_sets
 from sim.manifests.read.paths import (
-    Found,
+    FoundSources,
     deployed_together,
     existing,
     find_sources,
@@ -36,7 +36,7 @@ from sim.manifests.read.recognising import (
 )
 from sim.manifests.read.repository import Repository
 from sim.manifests.units.following import deployers_in
-from sim.manifests.units.grouping import Group, defined_words, is_workload
+from sim.manifests.units.grouping import PartGroup, defined_words, is_workload
 from sim.manifests.units.named import Named, by_cluster, read_named
 from sim.manifests.units.part import Guess, Part, Root, variant_of
 from sim.manifests.units.parts import read_parts
@@ -219,7 +219,7 @@ def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
     return [first, *(unit for unit in units if unit is not first)]
 
 
-def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[Group], ManifestSet]:
+def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[PartGroup], ManifestSet]:
     """Tests and examples are read only where nothing else has a workload."""
     for rules in ((is_never_deployed, is_seldom_deployed, is_shelved), (is_never_deployed,), ()):
         skipped: list[Path] = []
@@ -250,7 +250,7 @@ def _is_skipped(rules: Sequence[Callable[[Path], bool]], folder: Path) -> bool:
 
 
 def _with_templates(
-    found: Found, templates: Sequence[Path], scope: Scope, namespace: str
+    found: FoundSources, templates: Sequence[Path], scope: Scope, namespace: str
 ) -> tuple[list[Part], ManifestSet]:
     """Templates are read only where nothing else has a workload, and only those that are YAML as they stand."""
     parts, notes = read_parts(found, scope, namespace)
@@ -271,7 +271,7 @@ def _fill_in_values(found: ManifestSet) -> ManifestSet:
     return with_made_up_values(with_generated_values(found))
 
 
-def _unit(group: Group, name: str, common: ManifestSet, base: Path) -> Unit:
+def _unit(group: PartGroup, name: str, common: ManifestSet, base: Path) -> Unit:
     parts = sorted((*group.parts, *group.added), key=lambda part: part.path)
     leading = _leading(group)
     manifests = join_sets(common.paths, [*(part.manifests for part in parts), common])
@@ -291,14 +291,14 @@ def _unit(group: Group, name: str, common: ManifestSet, base: Path) -> Unit:
     )
 
 
-def _around(groups: Sequence[Group]) -> Mapping[Group, Beyond]:
+def _around(groups: Sequence[PartGroup]) -> Mapping[PartGroup, Beyond]:
     """What a unit lacks may be in another that is no alternative to it."""
     defining = defaultdict(list)
     for group in groups:
         for word in {word for _, word in group.defines}:
             defining[word].append(group)
 
-    def supplied(group: Group) -> Iterator[str]:
+    def supplied(group: PartGroup) -> Iterator[str]:
         wanted = {word for _, word in group.wants}
         for word in wanted:
             if any(other is not group and not group.excludes(other) for other in defining.get(word, ())):
@@ -308,7 +308,7 @@ def _around(groups: Sequence[Group]) -> Mapping[Group, Beyond]:
     manifests = (manifest for part in all_parts for manifest in part.manifests.read)
     of_pods = {word for manifest in manifests if _may_have_pods(manifest) for word in defined_words(manifest)}
 
-    def beyond(group: Group) -> Beyond:
+    def beyond(group: PartGroup) -> Beyond:
         words = frozenset(supplied(group))
         return Beyond(names=words & of_pods, without_pods=words - of_pods)
 
@@ -319,7 +319,7 @@ def _may_have_pods(manifest: Manifest) -> bool:
     return is_workload(manifest) or is_custom(manifest.id)
 
 
-def _leading(group: Group) -> list[Part]:
+def _leading(group: PartGroup) -> list[Part]:
     """The parts that a unit is named after. A chart beside an overlay is named as going with it."""
     deploying = [
         part for part in group.parts if any(map(is_workload, part.manifests.read)) or deployers_in(part.manifests)
@@ -332,10 +332,10 @@ def _name_of(part: Part, base: Path) -> str:
     return _shown(part.path, base) + (f":{variant_of(part.values)}" if part.values else "")
 
 
-def _names(groups: Sequence[Group], base: Path) -> Mapping[Group, str]:
+def _names(groups: Sequence[PartGroup], base: Path) -> Mapping[PartGroup, str]:
     """Returns its folder; with a colon and what tells it from the others there."""
 
-    def name(group: Group) -> str:
+    def name(group: PartGroup) -> str:
         if group.root:
             return _name_after_root(group, group.root, groups, base)
         leading = _leading(group)
@@ -361,7 +361,7 @@ def _names(groups: Sequence[Group], base: Path) -> Mapping[Group, str]:
     return names
 
 
-def _name_after_root(group: Group, root: Root, groups: Sequence[Group], base: Path) -> str:
+def _name_after_root(group: PartGroup, root: Root, groups: Sequence[PartGroup], base: Path) -> str:
     """Returns its folder, with whatever tells it from the others there."""
     beside = [other for other in groups if other.root and other.root.folder == root.folder]
     words = [_shown(root.folder, base)]

@@ -15,14 +15,14 @@ from sim.manifests.read.files import found_files
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.kustomizations import NAMES, kustomization_in
 from sim.manifests.read.kustomize import Recipe
-from sim.manifests.read.manifest_set import Cause, Manifest, ManifestSet, Unread
+from sim.manifests.read.manifest_set import Manifest, ManifestSet, Unread, UnreadCause
 from sim.manifests.read.objects import generated_keys
 from sim.manifests.read.paths import in_namespace
 from sim.manifests.read.placeholders import substituted, undefined_for_flux
 from sim.manifests.units.target import (
     Deployer,
     Scope,
-    Target,
+    SourceFolder,
     as_one_setting,
     beyond_the_limit,
     components_of,
@@ -70,7 +70,7 @@ def _kinds_and_names(*references: Plain) -> list[tuple[str, str]]:
     return [(str(at(reference, "kind")), str(at(reference, "name"))) for reference in references if reference]
 
 
-def _kustomization(by: Manifest, scope: Scope) -> list[Target | Unread]:
+def _kustomization(by: Manifest, scope: Scope) -> list[SourceFolder | Unread]:
     spec = mapping(by.data.get("spec"))
     is_ours = _is_ours(by, scope, mapping(spec.get("sourceRef")))
     if is_ours is False:
@@ -101,7 +101,7 @@ def _kustomization(by: Manifest, scope: Scope) -> list[Target | Unread]:
         found = without_flux_itself(read_recipe(recipe, prepare))
         return replace(found, ignored=[*found.ignored, _undefined_variables(by, undefined)]) if undefined else found
 
-    return [Target(folder, read), *unread, *beyond_the_limit(by, files)]
+    return [SourceFolder(folder, read), *unread, *beyond_the_limit(by, files)]
 
 
 def _deploys_itself(by: Manifest, scope: Scope) -> bool:
@@ -118,7 +118,9 @@ def _undefined_variables(by: Manifest, names: set[str]) -> Unread:
     """Reports variables without a value. It is doubtful, because a variable may be meant to be empty."""
     message = f"Kustomization {by.id.name} has no value for {listed(names)}: Flux empties such a variable, or fails"
     next_step = "define it in postBuild, or write $${NAME} for one that a shell is to expand"
-    return Unread(Cause.NOT_BUILT, by.locate("spec", "postBuild"), message, next_step, doubtful=True, was_read=True)
+    return Unread(
+        UnreadCause.NOT_BUILT, by.locate("spec", "postBuild"), message, next_step, doubtful=True, was_read=True
+    )
 
 
 def _before_artifact(scope: Scope, source: Mapping[str, Plain], path: str) -> str:
@@ -163,7 +165,7 @@ def without_flux_itself(found: ManifestSet) -> ManifestSet:
     return replace(found, read=kept)
 
 
-def _release(by: Manifest, scope: Scope) -> list[Target | Unread]:
+def _release(by: Manifest, scope: Scope) -> list[SourceFolder | Unread]:
     spec = mapping(by.data.get("spec"))
     folder = _chart_folder(by, scope)
     if isinstance(folder, Unread):
@@ -200,10 +202,10 @@ def _release(by: Manifest, scope: Scope) -> list[Target | Unread]:
             found = replace(found, notes=[*found.notes, note])
         if (is_complete and not note) or found.read:
             return found
-        return replace(found, failures=[replace(failure, cause=Cause.UNAVAILABLE) for failure in found.failures])
+        return replace(found, failures=[replace(failure, cause=UnreadCause.UNAVAILABLE) for failure in found.failures])
 
     unread = [] if is_complete else [elsewhere(by, "has values that cannot be read here", "spec", "valuesFrom")]
-    return [Target(folder, read), *unread]
+    return [SourceFolder(folder, read), *unread]
 
 
 def _chart_folder(by: Manifest, scope: Scope) -> Path | Unread:
@@ -255,7 +257,7 @@ def _without_namespace(by: Manifest, deployed: ManifestSet) -> Sequence[Unread]:
     if first is None:
         return ()
     message = f"Kustomization {by.id.name} cannot apply {first.id}: it has no namespace"
-    return [Unread(Cause.NOT_BUILT, first.locate("metadata"), message, "give it one, or set targetNamespace")]
+    return [Unread(UnreadCause.NOT_BUILT, first.locate("metadata"), message, "give it one, or set targetNamespace")]
 
 
 KUSTOMIZATION = Deployer(

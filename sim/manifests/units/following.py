@@ -9,11 +9,11 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from sim.manifests.read.builds import AT_ONCE
-from sim.manifests.read.manifest_set import Beyond, Cause, Manifest, ManifestSet, Unread, in_cluster, join_sets
+from sim.manifests.read.manifest_set import Beyond, Manifest, ManifestSet, Unread, UnreadCause, in_cluster, join_sets
 from sim.manifests.units import argo_cd, flux
 from sim.manifests.units.application_sets import APPLICATION_SET
 from sim.manifests.units.other_deployers import OTHER_DEPLOYERS
-from sim.manifests.units.target import Deployer, Scope, Target, elsewhere
+from sim.manifests.units.target import Deployer, Scope, SourceFolder, elsewhere
 from sim.support.object_id import ObjectId
 
 DEPLOYERS = {
@@ -64,7 +64,7 @@ def deployers_in(found: ManifestSet) -> list[Manifest]:
 def folders_named(found: ManifestSet, scope: Scope) -> Iterator[Path]:
     for by in deployers_in(found):
         targets = DEPLOYERS[by.id.group, by.id.kind].targets(by, scope)
-        yield from (target.folder for target in targets if isinstance(target, Target))
+        yield from (target.folder for target in targets if isinstance(target, SourceFolder))
 
 
 def follow(root: ManifestSet, scope: Scope) -> list[Branch]:
@@ -156,7 +156,7 @@ class _Following:
 
     def _read(self, pending: _Pending) -> tuple[list[Path], ManifestSet]:
         found = pending.deployer.targets(pending.by, self._scope)
-        targets = [outcome for outcome in found if isinstance(outcome, Target)]
+        targets = [outcome for outcome in found if isinstance(outcome, SourceFolder)]
         unread = [outcome for outcome in found if isinstance(outcome, Unread)]
         sets = [target.read() for target in targets]
         deployed = join_sets((), _without_overridden(sets) if pending.deployer.last_target_wins else sets)
@@ -190,4 +190,6 @@ class _Following:
                 if len(both) > _NAMED:
                     listed += f" and {len(both) - _NAMED} more"
                 message = f"{pending.by.id.kind} {pending.by.id.name} and {other.id.name} both deploy {listed}"
-                branch.sets.append(ManifestSet((), (), ignored=[Unread(Cause.OVERLAP, pending.by.locate(), message)]))
+                branch.sets.append(
+                    ManifestSet((), (), ignored=[Unread(UnreadCause.OVERLAP, pending.by.locate(), message)])
+                )

@@ -44,7 +44,7 @@ Named = tuple[str, str]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Group:
+class PartGroup:
     """Two groups exclude each other if they have different values for one of their ``claims``.
 
     ``wants``: the words in its objects that it does not define. ``added``: parts that go with its alternatives too.
@@ -68,14 +68,14 @@ class Group:
     def is_deployed(self) -> bool:
         return any(part.is_deployed for part in self.parts)
 
-    def excludes(self, other: Group) -> bool:
+    def excludes(self, other: PartGroup) -> bool:
         fewer, more = sorted((self.claims, other.claims), key=len)
         return any(more.get(key, value) != value for key, value in fewer.items())
 
 
-def group_parts(parts: Sequence[Part], root: Path) -> list[Group]:
+def group_parts(parts: Sequence[Part], root: Path) -> list[PartGroup]:
     """Groups the parts, from the deepest folders up to the one that has them all."""
-    groups: dict[Path, list[Group]] = defaultdict(list)
+    groups: dict[Path, list[PartGroup]] = defaultdict(list)
     for part in parts:
         groups[part.path].append(group_of(part, root))
     while len(groups) > 1:
@@ -89,14 +89,14 @@ def is_workload(manifest: Manifest) -> bool:
     return manifest.id.kind in WORKLOADS and manifest.id.group in {"", "apps", "batch", "extensions"}
 
 
-def group_of(part: Part, root: Path) -> Group:
+def group_of(part: Part, root: Path) -> PartGroup:
     read = part.manifests.read
     defines = frozenset((manifest.id.namespace, word) for manifest in read for word in defined_words(manifest))
     own = {word for manifest in read if manifest.id.kind != "Service" for word in defined_words(manifest)}
     wants = frozenset(
         (manifest.id.namespace, word) for manifest in read for word in _words(manifest.data) if word not in own
     )
-    return Group(
+    return PartGroup(
         parts=(part,),
         claims=dict(_claims(part, root)),
         defines=defines,
@@ -169,7 +169,7 @@ def _words(value: Plain, key: str = "", above: str = "") -> Iterator[str]:
         yield from _WORD.findall(value) if _REFERRING.search(f"{above}.{key}") else ()
 
 
-def _combine_groups(groups: Sequence[Group]) -> list[Group]:
+def _combine_groups(groups: Sequence[PartGroup]) -> list[PartGroup]:
     values: dict[Hashable, set[Hashable]] = defaultdict(set)
     for group in groups:
         for key, value in group.claims.items():
@@ -180,7 +180,7 @@ def _combine_groups(groups: Sequence[Group]) -> list[Group]:
     alternatives = _by_environment([group for group in groups if not contested.isdisjoint(group.claims)])
     free = [group for group in groups if contested.isdisjoint(group.claims)]
     index = _Index(free)
-    taken = set[Group]()
+    taken = set[PartGroup]()
     units = []
     for alternative in alternatives:
         added = [group for group in index.going_with(alternative) if not _is_run_by_hand(group, alternative)]
@@ -189,16 +189,16 @@ def _combine_groups(groups: Sequence[Group]) -> list[Group]:
     return [*units, *_link_groups([group for group in free if group not in taken])]
 
 
-def _is_run_by_hand(group: Group, beside: Group) -> bool:
+def _is_run_by_hand(group: PartGroup, beside: PartGroup) -> bool:
     """Whether it is a Job, such as a restore, that GitOps leaves out of what it deploys."""
     has_job = any(manifest.id.kind == "Job" for part in group.parts for manifest in part.manifests.read)
     return has_job and not group.has_workloads and beside.is_deployed and not group.is_deployed
 
 
-def _by_environment(alternatives: Sequence[Group]) -> list[Group]:
+def _by_environment(alternatives: Sequence[PartGroup]) -> list[PartGroup]:
     """Merges the alternatives of each environment. Each service may have overlays of its own."""
-    merged: list[list[Group]] = []
-    of: dict[str, list[list[Group]]] = defaultdict(list)
+    merged: list[list[PartGroup]] = []
+    of: dict[str, list[list[PartGroup]]] = defaultdict(list)
     for group in alternatives:
         same = of[group.environment] if group.environment else []
         if (fitting := next((members for members in same if not any(map(group.excludes, members))), None)) is None:
@@ -208,9 +208,9 @@ def _by_environment(alternatives: Sequence[Group]) -> list[Group]:
     return [merged_groups(members) for members in merged]
 
 
-def _link_groups(free: Sequence[Group]) -> Iterator[Group]:
+def _link_groups(free: Sequence[PartGroup]) -> Iterator[PartGroup]:
     index = _Index(free)
-    done = set[Group]()
+    done = set[PartGroup]()
     for group in sorted(free, key=lambda group: not group.has_workloads):
         if group not in done:
             together = [
@@ -222,18 +222,18 @@ def _link_groups(free: Sequence[Group]) -> Iterator[Group]:
 
 
 class _Index:
-    def __init__(self, groups: Sequence[Group]) -> None:
-        self._defining: dict[str, list[tuple[str, Group]]] = defaultdict(list)
-        self._wanting: dict[str, list[tuple[str, Group]]] = defaultdict(list)
+    def __init__(self, groups: Sequence[PartGroup]) -> None:
+        self._defining: dict[str, list[tuple[str, PartGroup]]] = defaultdict(list)
+        self._wanting: dict[str, list[tuple[str, PartGroup]]] = defaultdict(list)
         for group in groups:
             for namespace, word in group.defines:
                 self._defining[word].append((namespace, group))
             for namespace, word in () if group.has_workloads else group.wants:
                 self._wanting[word].append((namespace, group))
 
-    def going_with(self, first: Group) -> list[Group]:
+    def going_with(self, first: PartGroup) -> list[PartGroup]:
         """Returns the groups that it needs, and those without workloads that are about it or its namespace."""
-        found = dict[Group, None]()
+        found = dict[PartGroup, None]()
         pending = [first]
         while pending:
             group = pending.pop()
@@ -256,11 +256,11 @@ class _Index:
         return sorted(found, key=lambda group: group.parts[0].path)
 
 
-def merged_groups(groups: Sequence[Group], added: Sequence[Group] = ()) -> Group:
+def merged_groups(groups: Sequence[PartGroup], added: Sequence[PartGroup] = ()) -> PartGroup:
     every = [*groups, *added]
     defines = frozenset(define for group in every for define in group.defines)
     own = {word for group in every for _, word in group.defines - group.wants}
-    return Group(
+    return PartGroup(
         parts=tuple(dict.fromkeys(part for group in groups for part in group.parts)),
         claims={key: value for group in every for key, value in group.claims.items()},
         defines=defines,

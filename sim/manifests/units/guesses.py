@@ -70,7 +70,7 @@ def without_guessed_errors(results: Iterable[Result], units: Mapping[str, Guesse
             status=Status.UNKNOWN,
             origin=Origin.SIM_SETTING,
             message=f"with what sim has guessed for a chart: {result.message}",
-            mend="name the chart's values, release and namespace: sim docs deployments",
+            fix="name the chart's values, release and namespace: sim docs deployments",
         )
 
     return list(map(judged, results))

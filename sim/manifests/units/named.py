@@ -11,8 +11,15 @@ from pathlib import Path
 
 from sim.manifests.read.builds import AT_ONCE
 from sim.manifests.read.charts import CHART_FILE, read_chart
-from sim.manifests.read.manifest_set import Cause, Location, ManifestSet, Unread, join_sets
-from sim.manifests.read.paths import Found, find_sources, in_namespace, read_found, template_files, unread_templates
+from sim.manifests.read.manifest_set import Location, ManifestSet, Unread, UnreadCause, join_sets
+from sim.manifests.read.paths import (
+    FoundSources,
+    find_sources,
+    in_namespace,
+    read_found,
+    template_files,
+    unread_templates,
+)
 from sim.manifests.read.placeholders import substituted
 from sim.manifests.read.recognising import is_never_deployed
 from sim.manifests.read.streams import read_stream
@@ -79,7 +86,7 @@ def read_named(roots: Sequence[Path], named: Named, scope: Scope, namespace: str
     return [Part(paths[0], whole, guesses=tuple(guesses)), *kept]
 
 
-def _templates_not_named(found: Found, roots: Sequence[Path]) -> list[Path]:
+def _templates_not_named(found: FoundSources, roots: Sequence[Path]) -> list[Path]:
     return [file for file in template_files(found, is_never_deployed) if file not in roots]
 
 
@@ -87,7 +94,7 @@ def _without_objects(root: Path) -> ManifestSet:
     message = f"{root.name} has no Kubernetes objects that sim can read"
     next_step = "pipe its rendered manifests into sim, or do not name it"
     return ManifestSet(
-        [root], (), [Unread(Cause.UNAVAILABLE, Location(root, 0), message, next_step, names=frozenset())]
+        [root], (), [Unread(UnreadCause.UNAVAILABLE, Location(root, 0), message, next_step, names=frozenset())]
     )
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sim.manifests.read.manifest_set import Manifest, Unread
-from sim.manifests.units.target import Deployer, Scope, Target, elsewhere
+from sim.manifests.units.target import Deployer, Scope, SourceFolder, elsewhere
 
 _KINDS = {
     "helm.cattle.io": ("HelmChart",),
@@ -20,7 +20,7 @@ _KINDS = {
 }
 
 
-def _not_followed(by: Manifest, _scope: Scope) -> list[Target | Unread]:
+def _not_followed(by: Manifest, _scope: Scope) -> list[SourceFolder | Unread]:
     return [elsewhere(by, "deploys objects that sim cannot render", "spec")]
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from sim.manifests.read.builds import AT_ONCE
 from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import ManifestSet, join_sets
-from sim.manifests.read.paths import Found, read_found
+from sim.manifests.read.paths import FoundSources, read_found
 from sim.manifests.read.placeholders import substituted
 from sim.manifests.read.recognising import environment_in
 from sim.manifests.units.chart_parts import chart_parts
@@ -23,7 +23,7 @@ from sim.manifests.units.release_names import sharing_names, sharing_pods
 from sim.manifests.units.target import Scope
 
 
-def read_parts(found: Found, scope: Scope, namespace: str) -> tuple[list[Part], ManifestSet]:
+def read_parts(found: FoundSources, scope: Scope, namespace: str) -> tuple[list[Part], ManifestSet]:
     """And the notes on what was left out. What a GitOps object deploys is read as it does, and only so."""
     *sets, notes = read_found(replace(found, charts=()), scope.charts, namespace, partial(substituted, scope.variables))
     files = set(found.files)

@@ -8,9 +8,9 @@ from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
 
-from sim.manifests.read.manifest_set import Cause, Location, Manifest, ManifestSet, Unread, join_sets
+from sim.manifests.read.manifest_set import Location, Manifest, ManifestSet, Unread, UnreadCause, join_sets
 from sim.manifests.units.following import deployers_in
-from sim.manifests.units.grouping import Group, group_of, is_workload
+from sim.manifests.units.grouping import PartGroup, group_of, is_workload
 from sim.manifests.units.part import Part
 from sim.support.wording import some
 
@@ -37,7 +37,7 @@ def each_source_once(
     certain = _Given(join_sets([root], [found for found in given if id(found) not in in_question]))
     everything = _Given(join_sets([root], given))
     kept: list[Part] = []
-    groups: list[Group] = []
+    groups: list[PartGroup] = []
     left_out: list[str] = []
     unread: list[Unread] = []
     replaced: set[int] = set()
@@ -77,7 +77,7 @@ def _is_rendered_otherwise(found: ManifestSet, part: Part) -> bool:
 def _not_together(part: Part) -> Unread:
     message = f"Application {part.application} was not followed: it is an alternative to another one in these paths"
     next_step = "name each as a deployment in sim.toml (sim docs deployments)"
-    return Unread(Cause.UNAVAILABLE, Location(part.path, 0), message, next_step, names=frozenset())
+    return Unread(UnreadCause.UNAVAILABLE, Location(part.path, 0), message, next_step, names=frozenset())
 
 
 class _Given:
@@ -91,7 +91,7 @@ class _Given:
         self._with_workloads = {_source_of(manifest) for manifest in whole.read if is_workload(manifest)}
 
     @cached_property
-    def group(self) -> Group:
+    def group(self) -> PartGroup:
         root = self._whole.paths[0]
         return group_of(Part(root, self._whole), root)
 

@@ -9,14 +9,14 @@ from pathlib import Path
 
 from sim.manifests.discover.operated import operator_of
 from sim.manifests.read.manifest_set import in_cluster
-from sim.manifests.units.grouping import ENVIRONMENT, Group, group_of, group_parts, is_workload, merged_groups
+from sim.manifests.units.grouping import ENVIRONMENT, PartGroup, group_of, group_parts, is_workload, merged_groups
 from sim.manifests.units.part import Part
 from sim.support.object_id import ObjectId
 
 NEEDED_KINDS = frozenset({"Service", "Secret", "SealedSecret", "ConfigMap", "PersistentVolumeClaim"})
 
 
-def grouped_as_deployed(parts: Sequence[Part], folder: Path) -> list[Group]:
+def grouped_as_deployed(parts: Sequence[Part], folder: Path) -> list[PartGroup]:
     """Parts without a root are grouped by their folders."""
     roots = sorted({root for part in parts for root in part.roots})
     if not roots:
@@ -34,9 +34,9 @@ def grouped_as_deployed(parts: Sequence[Part], folder: Path) -> list[Group]:
     return [*groups, *group_parts([part for part in parts if part not in taken], folder)]
 
 
-def _by_cluster(groups: Sequence[Group]) -> Iterator[tuple[str, list[Group]]]:
+def _by_cluster(groups: Sequence[PartGroup]) -> Iterator[tuple[str, list[PartGroup]]]:
     """Clusters that get the same count once."""
-    clusters: dict[str, list[Group]] = defaultdict(list)
+    clusters: dict[str, list[PartGroup]] = defaultdict(list)
     for group in groups:
         (part,) = group.parts
         if part.application and not _only_deploys(group):
@@ -47,7 +47,7 @@ def _by_cluster(groups: Sequence[Group]) -> Iterator[tuple[str, list[Group]]]:
         yield cluster, list(members)
 
 
-def _only_deploys(group: Group) -> bool:
+def _only_deploys(group: PartGroup) -> bool:
     """Whether it has Argo CD's own objects, which stay in its cluster and tell what else the others get."""
     (part,) = group.parts
     deployed = part.manifests.read[1:] if part.application else part.manifests.read
@@ -55,12 +55,12 @@ def _only_deploys(group: Group) -> bool:
     return not group.has_workloads and (has_argo or not (deployed or part.manifests.failures))
 
 
-def _by_environment(members: Sequence[Group]) -> list[list[Group]]:
+def _by_environment(members: Sequence[PartGroup]) -> list[list[PartGroup]]:
     """What has no environment goes with each. Two that define the same workload are alternatives, too."""
     environments = sorted({group.environment for group in members} - {""}) or [""]
     found = []
     for environment in environments:
-        bins: list[tuple[set[ObjectId], list[Group]]] = []
+        bins: list[tuple[set[ObjectId], list[PartGroup]]] = []
         for group in (group for group in members if group.environment in {"", environment}):
             workloads = {in_cluster(manifest.id) for manifest in group.parts[0].manifests.read if is_workload(manifest)}
             if not any(taken.isdisjoint(workloads) for taken, _ in bins):
@@ -72,7 +72,7 @@ def _by_environment(members: Sequence[Group]) -> list[list[Group]]:
     return found
 
 
-def _with_what_it_needs(members: Sequence[Group], everything: Iterable[Group]) -> Group:
+def _with_what_it_needs(members: Sequence[PartGroup], everything: Iterable[PartGroup]) -> PartGroup:
     """Adds the servers and Secrets that another root deploys, or that are applied by hand."""
     group = merged_groups(members)
     if counts := Counter(member.environment for member in members if member.environment):
@@ -84,7 +84,7 @@ def _with_what_it_needs(members: Sequence[Group], everything: Iterable[Group]) -
     return group
 
 
-def _is_needed_by(group: Group, other: Group) -> bool:
+def _is_needed_by(group: PartGroup, other: PartGroup) -> bool:
     """An object of another namespace counts only if that is named, too, as in a host name."""
     named = {word for _, word in (*group.wants, *group.defines)}
     for manifest in other.parts[0].manifests.read:

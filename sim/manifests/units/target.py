@@ -12,7 +12,7 @@ from sim.manifests.read.documents import Prepare
 from sim.manifests.read.files import MAX_FILES
 from sim.manifests.read.kustomizations import inputs_of
 from sim.manifests.read.kustomize import Recipe
-from sim.manifests.read.manifest_set import Cause, Manifest, ManifestSet, Unread, join_sets
+from sim.manifests.read.manifest_set import Manifest, ManifestSet, Unread, UnreadCause, join_sets
 from sim.manifests.read.paths import read_file
 from sim.manifests.read.repository import Repository
 from sim.support.marked_yaml import Plain
@@ -20,7 +20,7 @@ from sim.support.plain import texts
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class SourceFolder:
     """A folder of this repository."""
 
     folder: Path
@@ -59,7 +59,7 @@ class Deployer:
 
     group: str
     kind: str
-    targets: Callable[[Manifest, Scope], Sequence[Target | Unread]]
+    targets: Callable[[Manifest, Scope], Sequence[SourceFolder | Unread]]
     needs: Callable[[Manifest], Sequence[tuple[str, str]]] = lambda _: ()
     is_apart: bool = False
     last_target_wins: bool = False
@@ -75,7 +75,7 @@ def elsewhere(by: Manifest, why: str, *path: str | int, next_step: str = "") -> 
     """
     part = f"{by.id.kind} {by.id.name}"
     next_step = next_step or "verify what it deploys in a run of its own (sim docs deployments), and accept it here"
-    return Unread(Cause.UNAVAILABLE, by.locate(*path), f"{part} {why}", next_step, names=frozenset(), part=part)
+    return Unread(UnreadCause.UNAVAILABLE, by.locate(*path), f"{part} {why}", next_step, names=frozenset(), part=part)
 
 
 def folder_of(by: Manifest, scope: Scope, written: str, *path: str | int, is_certain: bool) -> Path | Unread:
@@ -87,7 +87,7 @@ def folder_of(by: Manifest, scope: Scope, written: str, *path: str | int, is_cer
         return elsewhere(by, f"points to another repository, revision or artifact: {written} is not here", *path)
     what = "leaves the repository" if folder is None else "is not a folder of this repository"
     message = f"{by.id.kind} {by.id.name}: {written} {what}"
-    return Unread(Cause.NOT_BUILT, by.locate(*path), message, "correct the path", names=frozenset())
+    return Unread(UnreadCause.NOT_BUILT, by.locate(*path), message, "correct the path", names=frozenset())
 
 
 def components_of(

@@ -28,7 +28,7 @@ from sim.topology.resolved_image import ResolvedImage
 ONLY_TLS = "it accepts only TLS connections"
 
 
-class Section(StrEnum):
+class TopologySection(StrEnum):
     """The sections of a topology that describe a store."""
 
     DATABASE = "databaseServer"
@@ -69,7 +69,7 @@ class RefusedMount:
 
 
 @dataclass(frozen=True, slots=True)
-class Pod:
+class ServerPod:
     """What a server's durability depends on outside its container."""
 
     has_volume: bool
@@ -138,7 +138,7 @@ class Store:
     title: str
     compatible_with: str = ""
     """The store whose part it can play in a topology, and under whose name reports list it."""
-    section: Section | None = None
+    section: TopologySection | None = None
 
     images: tuple[str, ...]
     """The last part of the repository of its official image, of Bitnami's and of well-known derived ones."""
@@ -169,8 +169,8 @@ class Store:
     """The database that a client's user belongs to, for a server whose databases have users of their own."""
     built_in_databases: tuple[str, ...] = ()
     data_directory: Callable[[Container], DataDirectory]
-    durability: Callable[[Container, Pod], Durability] = lambda _container, _pod: Durability()
-    reported_durability: Callable[[SettingValues, Pod], Durability | None] = lambda _settings, _pod: None
+    durability: Callable[[Container, ServerPod], Durability] = lambda _container, _pod: Durability()
+    reported_durability: Callable[[SettingValues, ServerPod], Durability | None] = lambda _settings, _pod: None
     """From the settings that the running server reports. None where they do not tell."""
     reported_obstacle: Callable[[SettingValues], str] = lambda _settings: ""
     """Why it takes no test writes, where only the running server shows that."""

@@ -10,7 +10,7 @@ from typing import Any
 
 from sim.errors import Refused
 from sim.servers.discovered.searching import Searching, is_transient_name, words_of
-from sim.servers.discovered.usage import IdSearch, Location, Role
+from sim.servers.discovered.usage import IdSearch, Location, LocationRole
 from sim.servers.discovered.usage_access import Contents
 
 Fetch = Callable[[str], Sequence[Sequence[Any]]]
@@ -49,13 +49,17 @@ class Table:
     """An expression for all that may hold an id in a row; empty if nothing can."""
 
     @property
-    def role(self) -> Role:
+    def role(self) -> LocationRole:
         """A table named ``jobs`` without any column of a job queue may be that of a job board."""
         words = set(words_of(self.name))
         if is_transient_name(self.name) or words & _RESULT_WORDS:
-            return Role.TRANSIENT
+            return LocationRole.TRANSIENT
         has_job_columns = self.progress_column or {*_JOB_COLUMNS, *_RESERVATION_COLUMNS}.intersection(self.columns)
-        return Role.QUEUED if words & _QUEUE_WORDS or (words & _JOB_WORDS and has_job_columns) else Role.STORED
+        return (
+            LocationRole.QUEUED
+            if words & _QUEUE_WORDS or (words & _JOB_WORDS and has_job_columns)
+            else LocationRole.STORED
+        )
 
     @property
     def progress_column(self) -> str:
@@ -81,14 +85,16 @@ def search_tables(searching: Searching, tables: Sequence[Table], fetch: Fetch, g
 
 
 def _counts_all_rows(search: IdSearch, table: Table) -> bool:
-    return search.counts_other_jobs and (table.role is Role.QUEUED or bool(search.keys))
+    return search.counts_other_jobs and (table.role is LocationRole.QUEUED or bool(search.keys))
 
 
 def _search_table(searching: Searching, table: Table, fetch: Fetch) -> None:
     """In a search by keys, a table of any name is a queue if its rows can be reserved or postponed."""
     search = searching.search
     has_leases = not {*_RESERVATION_COLUMNS, *_DUE_COLUMNS}.isdisjoint(table.columns)
-    is_queue = table.role is Role.QUEUED or (table.role is Role.STORED and has_leases and bool(search.keys))
+    is_queue = table.role is LocationRole.QUEUED or (
+        table.role is LocationRole.STORED and has_leases and bool(search.keys)
+    )
     telling = (table.progress_column, *_RESERVATION_COLUMNS, "delivered_at", *_DUE_COLUMNS) if is_queue else ()
     references = list(filter(_REFERENCE.fullmatch, table.columns))
     columns = [*references, *(column for column in telling if column in table.columns)]
@@ -113,23 +119,25 @@ def _search_table(searching: Searching, table: Table, fetch: Fetch) -> None:
             searching.count_other_job(location)
 
 
-def role_of_record(container: str, fields: Mapping[str, object]) -> Role:
+def role_of_record(container: str, fields: Mapping[str, object]) -> LocationRole:
     """For one without a schema, whose own fields stand for the columns."""
     table = Table(name=container, label="", quoted="", size_bytes=0, columns=list(fields), row_text="")
-    return _role_of_job(fields, table.progress_column) if table.role is Role.QUEUED else table.role
+    return _role_of_job(fields, table.progress_column) if table.role is LocationRole.QUEUED else table.role
 
 
-def _role_of_job(row: Mapping[str, object], progress_column: str) -> Role:
+def _role_of_job(row: Mapping[str, object], progress_column: str) -> LocationRole:
     progress = row.get(progress_column)
     state = str(progress).lower()
     if progress if progress_column in _END_COLUMNS else state in _FINISHED:
-        return Role.TRANSIENT
+        return LocationRole.TRANSIENT
     if row.get("delivered_at"):  # by an outbox to its broker, or by Symfony's Messenger to a worker
-        return Role.IN_FLIGHT if "available_at" in row else Role.TRANSIENT
+        return LocationRole.IN_FLIGHT if "available_at" in row else LocationRole.TRANSIENT
     is_reserved = any(map(row.get, _RESERVATION_COLUMNS)) and state not in _GIVEN_UP
     if state in _RUNNING or is_reserved:
-        return Role.IN_FLIGHT
-    return Role.DELAYED if any(_is_in_future(row.get(column)) for column in _DUE_COLUMNS) else Role.QUEUED
+        return LocationRole.IN_FLIGHT
+    return (
+        LocationRole.DELAYED if any(_is_in_future(row.get(column)) for column in _DUE_COLUMNS) else LocationRole.QUEUED
+    )
 
 
 def _is_in_future(time: object) -> bool:
@@ -153,5 +161,5 @@ def count_rows(tables: Sequence[Table], fetch: Fetch) -> list[tuple[Table, int]]
 def contents_of(table_count: int, counted: Sequence[tuple[Table, int]]) -> Contents:
     row_counts = [rows for _, rows in counted]
     is_complete = len(row_counts) == table_count and _MAX_COUNTED_ROWS not in row_counts
-    filled = tuple(f"table {table.label}" for table, rows in counted if rows and table.role is Role.STORED)
+    filled = tuple(f"table {table.label}" for table, rows in counted if rows and table.role is LocationRole.STORED)
     return Contents(counts={"table": table_count, "row": sum(row_counts)}, is_complete=is_complete, filled=filled)

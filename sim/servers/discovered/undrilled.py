@@ -8,7 +8,7 @@ from collections.abc import Callable
 from sim.servers.discovered.container import Container, Value, text_of
 from sim.servers.discovered.managed import INIT_SCRIPTS
 from sim.servers.discovered.operator import Operator
-from sim.servers.discovered.store import DataDirectory, Durability, Pod, Store, directory_of
+from sim.servers.discovered.store import DataDirectory, Durability, ServerPod, Store, directory_of
 
 _Given = Callable[[Container], Value | None]
 
@@ -32,13 +32,13 @@ def _may_be_configuration(path: str, file: Value) -> bool:
     return file.text is None or not re.fullmatch(r"[^\s/=:]*=*", file.text.strip())
 
 
-def _search_durability(container: Container, _pod: Pod) -> Durability:
+def _search_durability(container: Container, _pod: ServerPod) -> Durability:
     """A node that only coordinates keeps nothing."""
     roles = container.variables.get("node.roles")
     return Durability(is_cache=roles is not None and not any(each in text_of(roles) for each in ("data", "master")))
 
 
-def _nats_durability(container: Container, _pod: Pod) -> Durability:
+def _nats_durability(container: Container, _pod: ServerPod) -> Durability:
     """Only JetStream stores messages."""
     settings = " ".join((container.command_line, *map(text_of, container.files.values())))
     return Durability(is_cache="jetstream" not in settings and not {"-js", "--js"} & set(settings.split()))

@@ -13,7 +13,7 @@ OTHER_JOBS = ""
 """In place of an id: the entries of a queue that have none. A job may carry only the key of a row."""
 
 
-class Role(StrEnum):
+class LocationRole(StrEnum):
     """What it means that an entry is in a location."""
 
     STORED = "stored"
@@ -29,7 +29,7 @@ class Role(StrEnum):
 
     @property
     def is_of_a_job(self) -> bool:
-        return self in {Role.QUEUED, Role.IN_FLIGHT, Role.DELAYED}
+        return self in {LocationRole.QUEUED, LocationRole.IN_FLIGHT, LocationRole.DELAYED}
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -42,7 +42,7 @@ class Location:
 
     kind: str
     name: str
-    role: Role
+    role: LocationRole
     table: str = ""
 
     def __str__(self) -> str:
@@ -101,5 +101,5 @@ class Backlog:
     is_rebalancing: bool = False
     """The broker delivers nothing until all its consumers have answered, or their sessions have timed out."""
 
-    def location(self, role: Role = Role.QUEUED) -> Location:
+    def location(self, role: LocationRole = LocationRole.QUEUED) -> Location:
         return Location(self.kind, self.queue, role)

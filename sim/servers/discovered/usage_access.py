@@ -44,7 +44,7 @@ class Waits(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Session:
+class ClientSession:
     """An authenticated connection from ``address``. A time is None where the server does not tell it."""
 
     address: str
@@ -97,7 +97,7 @@ class UsageAccess:
     search: Callable[[Login, IdSearch], SearchResult] = lambda _login, _search: SearchResult()
     backlogs: Callable[[PodAccess], Sequence[Backlog]] | None = None
     """For a broker."""
-    sessions: Callable[[PodAccess], Sequence[Session]] = lambda _pod: ()
+    sessions: Callable[[PodAccess], Sequence[ClientSession]] = lambda _pod: ()
     overhear: Callable[[Login, float], Collection[str]] | None = None
     """The addresses whose commands it runs in the next so many seconds. That slows the server down."""
     watch_pushes: Callable[[Login, IdSearch], AbstractContextManager[set[Location]]] | None = None

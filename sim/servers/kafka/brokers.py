@@ -18,7 +18,7 @@ from sim.errors import Refused, SimError, Unreachable
 from sim.servers.discovered.login import Login
 from sim.servers.discovered.persistence import expecting_known_answers
 from sim.servers.endpoint import Endpoint
-from sim.servers.kafka.connection import Connection, check
+from sim.servers.kafka.connection import KafkaConnection, check
 
 T = TypeVar("T")
 EARLIEST, LATEST = -2, -1
@@ -38,9 +38,9 @@ class Brokers:
     def __init__(self, login: Login) -> None:
         self.server = login.server
         self._login = login
-        self._first: Connection | None = None
-        self._connections: dict[Endpoint, Connection] = {}
-        self._answering: dict[Hashable, Connection] = {}
+        self._first: KafkaConnection | None = None
+        self._connections: dict[Endpoint, KafkaConnection] = {}
+        self._answering: dict[Hashable, KafkaConnection] = {}
 
     def ask(self, request: Any, version: int) -> Any:
         """Asks the broker that the login leads to."""
@@ -77,7 +77,7 @@ class Brokers:
         results = self.ask(DescribeConfigsRequest(resources=wanted), 2).results
         return {entry.name: entry.value for result in results for entry in result.configs if entry.value is not None}
 
-    def on_owner(self, subject: Hashable, ask: Callable[[Connection], T]) -> T:
+    def on_owner(self, subject: Hashable, ask: Callable[[KafkaConnection], T]) -> T:
         """Asks until a broker does not refer to another. The next request about ``subject`` goes to that one first."""
         errors: list[SimError] = []
         for connection in self._candidates(self._answering.pop(subject, None)):
@@ -92,7 +92,7 @@ class Brokers:
                 return answer
         raise next((error for error in errors if isinstance(error, Unreachable)), errors[0])
 
-    def everyone(self) -> list[Connection]:
+    def everyone(self) -> list[KafkaConnection]:
         """One to each broker. That of the login may be a second one to the same."""
         return list(self._candidates(None))
 
@@ -144,10 +144,10 @@ class Brokers:
         for connection in self._connections.values():
             connection.close()
 
-    def _connection(self, endpoint: Endpoint) -> Connection:
-        return self._connections.setdefault(endpoint, Connection(self._login, endpoint))
+    def _connection(self, endpoint: Endpoint) -> KafkaConnection:
+        return self._connections.setdefault(endpoint, KafkaConnection(self._login, endpoint))
 
-    def _candidates(self, likeliest: Connection | None) -> Iterator[Connection]:
+    def _candidates(self, likeliest: KafkaConnection | None) -> Iterator[KafkaConnection]:
         """A single broker has no peers: other pods of its workload are clusters of their own."""
         if likeliest:
             yield likeliest
@@ -156,7 +156,7 @@ class Brokers:
         others = [connection for connection in dict.fromkeys([self._first, *peers]) if connection]
         yield from (connection for connection in others if connection is not likeliest)
 
-    def _offset(self, leader: Connection, topic: str, partition: int, which: int, asker: int = _CONSUMER) -> int:
+    def _offset(self, leader: KafkaConnection, topic: str, partition: int, which: int, asker: int = _CONSUMER) -> int:
         of_topic = ListOffsetsRequest.ListOffsetsTopic
         wanted = of_topic.ListOffsetsPartition(partition_index=partition, timestamp=which)
         request = ListOffsetsRequest(replica_id=asker, topics=[of_topic(name=topic, partitions=[wanted])])
@@ -165,7 +165,7 @@ class Brokers:
         return int(answer.offset)
 
     def _fetch(
-        self, leader: Connection, topic: str, partition: int, offset: int, *, committed_only: bool = False
+        self, leader: KafkaConnection, topic: str, partition: int, offset: int, *, committed_only: bool = False
     ) -> Any:
         """With ``committed_only`` it does not wait: an open transaction may hold back all records."""
         of_topic = FetchRequest.FetchTopic

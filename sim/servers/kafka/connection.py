@@ -35,7 +35,7 @@ def check(server: str, error_code: int, message: str | None = None) -> None:
         raise Refused(f"{server} refused ({code}).", code, evidence=message or "")
 
 
-class Connection:
+class KafkaConnection:
     """It connects and logs in when it is first used, and again after an error."""
 
     def __init__(self, login: Login, endpoint: Endpoint) -> None:

@@ -14,7 +14,7 @@ from kafka.protocol.consumer import OffsetFetchRequest
 from kafka.protocol.consumer.metadata import ConsumerProtocolSubscription
 
 from sim.servers.kafka.brokers import Brokers
-from sim.servers.kafka.connection import Connection, check
+from sim.servers.kafka.connection import KafkaConnection, check
 
 _REBALANCING = frozenset({"PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"})
 _GROUP_ID_NOT_FOUND = 69
@@ -29,7 +29,7 @@ class ConsumerGroupDescribeResponse(ApiMessage, load_json=__package__):  # type:
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
+class KafkaGroup:
     """``offsets``: each topic that it reads or has read, with the offset that it has committed for each partition."""
 
     name: str
@@ -45,7 +45,7 @@ class _Members:
     topics: tuple[str, ...]
 
 
-def groups_of(brokers: Brokers) -> Iterator[Group]:
+def groups_of(brokers: Brokers) -> Iterator[KafkaGroup]:
     """Only its coordinator knows of a group. Raises Unreachable or Refused."""
     for coordinator in brokers.everyone():
         listed = coordinator.ask(ListGroupsRequest(), 2)
@@ -59,10 +59,10 @@ def groups_of(brokers: Brokers) -> Iterator[Group]:
             offsets: dict[str, dict[int, int]] = {topic: {} for topic in members.topics}
             for topic in fetched.topics:
                 offsets[topic.name] = {each.partition_index: each.committed_offset for each in topic.partitions}
-            yield Group(name, members.count, members.state in _REBALANCING, offsets)
+            yield KafkaGroup(name, members.count, members.state in _REBALANCING, offsets)
 
 
-def _classic_members(server: str, coordinator: Connection, name: str) -> _Members:
+def _classic_members(server: str, coordinator: KafkaConnection, name: str) -> _Members:
     (group,) = coordinator.ask(DescribeGroupsRequest(groups=[name]), 2).groups
     check(server, group.error_code)
     topics: list[str] = []
@@ -72,7 +72,7 @@ def _classic_members(server: str, coordinator: Connection, name: str) -> _Member
     return _Members(group.group_state, len(group.members), tuple(topics))
 
 
-def _new_members(server: str, coordinator: Connection, name: str) -> _Members | None:
+def _new_members(server: str, coordinator: KafkaConnection, name: str) -> _Members | None:
     """None if the group is really gone."""
     request = ConsumerGroupDescribeRequest(group_ids=[name], include_authorized_operations=False)
     if not coordinator.knows(request):

@@ -15,7 +15,7 @@ from sim.history import Outcome
 from sim.servers.discovered.login import Login
 from sim.servers.discovered.tuning import SettingValues
 from sim.servers.kafka.brokers import LATEST, NO_TOPIC, Brokers
-from sim.servers.kafka.connection import TIMEOUT_S, Connection, check
+from sim.servers.kafka.connection import TIMEOUT_S, KafkaConnection, check
 from sim.servers.kafka.tuning import ACKS, REPLICATION, REPORTED, acks_of, reported_acks
 from sim.servers.kafka.usage import USAGE
 from sim.servers.ledger_store import SCRATCH, LedgerAccess
@@ -95,7 +95,7 @@ class _Ledger:
             raise
         return True
 
-    def _produce(self, partition: int, entry: bytes, leader: Connection) -> None:
+    def _produce(self, partition: int, entry: bytes, leader: KafkaConnection) -> None:
         batch = MemoryRecordsBuilder(magic=2, compression_type=0, batch_size=0)
         batch.append(None, entry, entry)
         batch.close()
@@ -122,18 +122,18 @@ class _Ledger:
             configs=[topic.CreatableTopicConfig(name=name, value=value) for name, value in _OWN_RETENTION.items()],
         )
 
-        def create(controller: Connection) -> None:
+        def create(controller: KafkaConnection) -> None:
             answer = controller.ask(CreateTopicsRequest(topics=[wanted], timeout_ms=_BROKER_TIMEOUT_MS), 4).topics[0]
             check(brokers.server, answer.error_code, answer.error_message)
 
         brokers.on_owner("controller", create)
         return list(range(count))
 
-    def _delete_topic(self, controller: Connection) -> None:
+    def _delete_topic(self, controller: KafkaConnection) -> None:
         request = DeleteTopicsRequest(topic_names=[self._topic], timeout_ms=_BROKER_TIMEOUT_MS)
         check(self._brokers.server, controller.ask(request, 3).responses[0].error_code)
 
-    def _delete_records(self, partition: int, leader: Connection) -> None:
+    def _delete_records(self, partition: int, leader: KafkaConnection) -> None:
         topic = DeleteRecordsRequest.DeleteRecordsTopic
         wanted = topic(name=self._topic, partitions=[topic.DeleteRecordsPartition(partition, LATEST)])
         answer = leader.ask(DeleteRecordsRequest(topics=[wanted], timeout_ms=_BROKER_TIMEOUT_MS), 1)

@@ -13,7 +13,7 @@ from sim.servers.discovered.searching import words_of
 from sim.servers.discovered.usage import Backlog
 from sim.servers.discovered.usage_access import Contents, PodAccess, Rejections, UsageAccess
 from sim.servers.kafka.brokers import EARLIEST, LATEST, Brokers
-from sim.servers.kafka.groups import Group, groups_of
+from sim.servers.kafka.groups import KafkaGroup, groups_of
 from sim.servers.ledger_store import SCRATCH
 
 _DEAD_LETTERS = frozenset({"dlq", "dlt", "dead", "deadletter", "retry", "error", "errors", "failed"})
@@ -44,7 +44,7 @@ def _waiting(brokers: Brokers, topic: str, log: Mapping[int, range], committed: 
     return waiting
 
 
-def _backlog(brokers: Brokers, topic: str, log: Mapping[int, range], group: Group | None) -> Backlog:
+def _backlog(brokers: Brokers, topic: str, log: Mapping[int, range], group: KafkaGroup | None) -> Backlog:
     return Backlog(
         f"{topic} (group {group.name})" if group else topic,
         waiting=_waiting(brokers, topic, log, group.offsets[topic] if group else {}),

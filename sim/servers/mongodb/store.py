@@ -16,7 +16,7 @@ from sim.servers.discovered.store import (
     ImageRecipe,
     Ledger,
     Listener,
-    Pod,
+    ServerPod,
     Store,
 )
 from sim.servers.discovered.tuning import SettingValues
@@ -74,7 +74,7 @@ def _data_directory(container: Container) -> DataDirectory:
     return guessed_directory(usual, "/bitnami/mongodb/data", lambda _: given, is_volume=True)(container)
 
 
-def _reported_durability(settings: SettingValues, _pod: Pod) -> Durability | None:
+def _reported_durability(settings: SettingValues, _pod: ServerPod) -> Durability | None:
     return Durability(is_cache=True) if settings.get(ROLE) == ARBITER else None
 
 

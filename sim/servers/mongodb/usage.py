@@ -13,8 +13,8 @@ from sim.servers.discovered.container import text_of
 from sim.servers.discovered.login import Login
 from sim.servers.discovered.searching import Searching, words_of
 from sim.servers.discovered.tables import role_of_record
-from sim.servers.discovered.usage import IdSearch, Location, Role, SearchResult
-from sim.servers.discovered.usage_access import Contents, PodAccess, Rejections, Session, UsageAccess
+from sim.servers.discovered.usage import IdSearch, Location, LocationRole, SearchResult
+from sim.servers.discovered.usage_access import ClientSession, Contents, PodAccess, Rejections, UsageAccess
 from sim.servers.ledger_store import SCRATCH
 from sim.servers.mongodb.connection import Client, connected
 
@@ -59,7 +59,7 @@ def _search_collection(searching: Searching, collection: Documents) -> None:
                 return
             for document in bson.decode_all(cast("bytes", batch), _LENIENT):
                 fields = {"_".join(words_of(name)): value for name, value in document.items()}
-                role = Role.TRANSIENT if expires else role_of_record(collection.name, fields)
+                role = LocationRole.TRANSIENT if expires else role_of_record(collection.name, fields)
                 location = Location("collection", collection.full_name, role)
                 if ids := search.ids_meant_by(repr(document).encode()):
                     searching.count(location, ids, [str(document[key]) for key in _KEY_FIELDS if document.get(key)])
@@ -75,7 +75,7 @@ def _contents(pod: PodAccess) -> Contents:
     return Contents(counts={"collection": len(counts), "document": sum(counts.values())}, filled=filled)
 
 
-def _sessions(pod: PodAccess) -> list[Session]:
+def _sessions(pod: PodAccess) -> list[ClientSession]:
     """A driver also watches the server over connections without a login, even if its own is rejected."""
     account = pod.login.account
     needs_login = bool(text_of(account.password) or text_of(account.root_password))
@@ -84,7 +84,7 @@ def _sessions(pod: PodAccess) -> list[Session]:
         peers = {
             each["client"] for each in listed if "client" in each and (each.get("effectiveUsers") or not needs_login)
         }
-    return [Session(address=peer.rpartition(":")[0], port=int(peer.rpartition(":")[2])) for peer in sorted(peers)]
+    return [ClientSession(address=peer.rpartition(":")[0], port=int(peer.rpartition(":")[2])) for peer in sorted(peers)]
 
 
 USAGE = UsageAccess(

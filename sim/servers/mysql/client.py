@@ -26,7 +26,7 @@ from sim.servers.mysql.driver import (
 )
 from sim.servers.mysql.ledger_store import MySqlLedgerStore, faulty_migration
 from sim.servers.mysql.stored_objects import StoredObjects
-from sim.servers.protocol import Account, Answer
+from sim.servers.protocol import AccessAnswer, MySqlAccount
 
 SYSTEM_SCHEMAS = frozenset({"information_schema", "mysql", "performance_schema", "sys"})
 _NEEDS_SUPER = frozenset({"1227", "1419"})
@@ -52,7 +52,7 @@ class MySqlServer:
         self._password = password
         self._admin = SocketAdmin(name, root_password, execute, local_socket)
 
-    def login(self, user: str, password: str, database: str | None = None) -> Answer:
+    def login(self, user: str, password: str, database: str | None = None) -> AccessAnswer:
         """Log in and ``SELECT 1``; a refusal carries the server's own error code (1045, 1044, 1049…)."""
         return mysql_login(self.name, self._endpoint(), user, password, database)
 
@@ -75,9 +75,9 @@ class MySqlServer:
         rows = self._admin.rows("SHOW DATABASES")
         return tuple(sorted(row[0] for row in rows if row[0] not in SYSTEM_SCHEMAS))
 
-    def accounts(self) -> tuple[Account, ...]:
+    def accounts(self) -> tuple[MySqlAccount, ...]:
         rows = self._admin.rows("SELECT user, host, plugin FROM mysql.user ORDER BY user, host")
-        return tuple(Account(user, host, plugin) for user, host, plugin in rows)
+        return tuple(MySqlAccount(user, host, plugin) for user, host, plugin in rows)
 
     def grants(self, user: str, host: str = "%") -> tuple[str, ...]:
         """The output of ``SHOW GRANTS``; empty for an account that does not exist."""

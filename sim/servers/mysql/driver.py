@@ -12,7 +12,7 @@ from pymysql.constants import CLIENT, CR
 from sim.errors import Refused, Unreachable
 from sim.servers.endpoint import Endpoint, Exec, LocalSocket
 from sim.servers.mysql.admin import LocalAdmin
-from sim.servers.protocol import Answer
+from sim.servers.protocol import AccessAnswer
 
 Connection: TypeAlias = "pymysql.Connection[Any]"  # quoted: only the stubs make it generic
 
@@ -96,7 +96,7 @@ def _printed(value: str | bytes | None) -> str:
     return value.decode(errors="replace") if isinstance(value, bytes) else value
 
 
-def mysql_login(name: str, endpoint: Endpoint, user: str, password: str, database: str | None) -> Answer:
+def mysql_login(name: str, endpoint: Endpoint, user: str, password: str, database: str | None) -> AccessAnswer:
     """Log in and ``SELECT 1``. Raises Unreachable when the server did not answer."""
     try:
         with map_driver_errors(name):
@@ -108,8 +108,8 @@ def mysql_login(name: str, endpoint: Endpoint, user: str, password: str, databas
             finally:
                 connection.close()
     except Refused as refusal:
-        return Answer(accepted=False, code=refusal.code, message=refusal.evidence)
-    return Answer(accepted=True, code="0")
+        return AccessAnswer(accepted=False, code=refusal.code, message=refusal.evidence)
+    return AccessAnswer(accepted=True, code="0")
 
 
 def connect(

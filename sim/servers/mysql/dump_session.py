@@ -32,7 +32,7 @@ _IDLE_S = 0.2
 _SHOWN_CHARACTERS = 300
 
 
-class Session:
+class DumpSession:
     """Each method raises Refused, Unreachable or RigError when the client ends; the session is then over."""
 
     def __init__(self, server: str, run: Run) -> None:
@@ -96,9 +96,9 @@ class Session:
 
 
 @contextmanager
-def root_session(server: str, run: Run) -> Iterator[Session]:
+def root_session(server: str, run: Run) -> Iterator[DumpSession]:
     """Connected when the block begins, so a statement never runs long after the process that sent it has died."""
-    session = Session(server, run)
+    session = DumpSession(server, run)
     try:
         session.rows(_SETTINGS)
         yield session

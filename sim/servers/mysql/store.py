@@ -15,10 +15,10 @@ from sim.servers.discovered.store import (
     ImageRecipe,
     Ledger,
     Listener,
-    Pod,
-    Section,
+    ServerPod,
     Setting,
     Store,
+    TopologySection,
     directory_of,
     listener_at,
 )
@@ -65,7 +65,7 @@ def _data_directory(container: Container) -> DataDirectory:
     return directory_of(container, given, usual, ("/bitnami/mysql/data",))
 
 
-def _durability(settings: SettingValues, _pod: Pod) -> Durability:
+def _durability(settings: SettingValues, _pod: ServerPod) -> Durability:
     if settings.get(FLUSH) != "0":
         return Durability()
     why = "with innodb_flush_log_at_trx_commit=0 a commit is acknowledged before it is written"
@@ -87,7 +87,7 @@ def layout_arguments(build: ResolvedImage, reference: str) -> Mapping[str, str]:
 STORE = Store(
     name="mysql",
     title="MySQL",
-    section=Section.DATABASE,
+    section=TopologySection.DATABASE,
     images=("mysql", "mysql-server", "percona", "percona-server"),
     port=3306,
     schemes={"mysql": 3306},

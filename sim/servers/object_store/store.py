@@ -14,8 +14,8 @@ from sim.servers.discovered.store import (
     ImageRecipe,
     Ledger,
     Listener,
-    Section,
     Store,
+    TopologySection,
     directory_of,
     listener_at,
 )
@@ -71,7 +71,7 @@ _RENAMES = Unsynced(
 STORE = Store(
     name="object-store",
     title="the object store",
-    section=Section.OBJECT_STORE,
+    section=TopologySection.OBJECT_STORE,
     images=("minio", "versitygw", "seaweedfs"),
     port=_PORT,
     other_ports=(9001, 9090),

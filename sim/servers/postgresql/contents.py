@@ -76,7 +76,7 @@ class Contents(TypedDict):
     states: dict[str, str]
 
 
-class Database:
+class PostgresDatabase:
     """Raises Refused or Unreachable."""
 
     def __init__(self, fetch: Fetch, name: str, rows: RowFiles) -> None:

@@ -10,7 +10,7 @@ from sim.servers.discovered.container import text_of
 from sim.servers.discovered.developing import Developing, OwnData, Terminal, sql_variables
 from sim.servers.discovered.login import Credentials
 from sim.servers.endpoint import Endpoint
-from sim.servers.postgresql.contents import Database
+from sim.servers.postgresql.contents import PostgresDatabase
 from sim.servers.postgresql.earlier_record import load_earlier_record
 from sim.servers.postgresql.ledger import RESET_TIMEOUT_S, open_session
 from sim.topology.plan.model import LOOPBACK
@@ -104,9 +104,9 @@ class _Databases(OwnData):
             return {name for (name,) in fetch(_DATABASES)}
 
     @contextmanager
-    def _database(self, name: str) -> Iterator[Database]:
+    def _database(self, name: str) -> Iterator[PostgresDatabase]:
         with open_session(self.client.login, name, RESET_TIMEOUT_S) as fetch:
-            yield Database(fetch, name, self.client.rows)
+            yield PostgresDatabase(fetch, name, self.client.rows)
 
 
 DEVELOPING = Developing(variables=_variables, data=_Databases, terminal=_terminal)

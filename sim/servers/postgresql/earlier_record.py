@@ -8,7 +8,7 @@ from typing import Any
 from pg8000.native import identifier, literal
 
 from sim.servers.discovered.developing import OwnServer
-from sim.servers.postgresql.contents import NAMES, OWN_SCHEMAS, Database
+from sim.servers.postgresql.contents import NAMES, OWN_SCHEMAS, PostgresDatabase
 from sim.servers.postgresql.ledger import RESET_TIMEOUT_S, open_session
 
 _EMPTYING = f"""
@@ -29,7 +29,7 @@ def load_earlier_record(server: OwnServer, present: set[str], record: Mapping[st
             fetch(statement.format(identifier(name)))
     for name, recorded in record.items():
         with open_session(server.login, name, RESET_TIMEOUT_S) as fetch:
-            database = Database(fetch, name, server.rows)
+            database = PostgresDatabase(fetch, name, server.rows)
             if {line for (line,) in fetch(NAMES)} != set(recorded["schema"]):
                 fetch(_EMPTYING + recorded["dump"])
             for table, columns in database.relations("r").items():

@@ -15,7 +15,7 @@ from sim.servers.discovered.store import (
     ImageRecipe,
     Ledger,
     Listener,
-    Pod,
+    ServerPod,
     Setting,
     Store,
     directory_of,
@@ -60,7 +60,7 @@ def _data_directory(container: Container) -> DataDirectory:
     return directory_of(container, given, usual, ("/bitnami/postgresql/data",))
 
 
-def _durability(settings: SettingValues, _pod: Pod) -> Durability:
+def _durability(settings: SettingValues, _pod: ServerPod) -> Durability:
     if not is_off(settings.get("synchronous_commit", "on")):
         return Durability()
     why = "with synchronous_commit=off a commit is acknowledged before it is written"

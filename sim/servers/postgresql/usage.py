@@ -11,7 +11,15 @@ from sim.servers.discovered.login import Login
 from sim.servers.discovered.searching import Searching
 from sim.servers.discovered.tables import STATEMENT_TIMEOUT_S, Fetch, Table, contents_of, count_rows, search_tables
 from sim.servers.discovered.usage import IdSearch, SearchResult
-from sim.servers.discovered.usage_access import Contents, PodAccess, Rejection, Rejections, Session, UsageAccess, Waits
+from sim.servers.discovered.usage_access import (
+    ClientSession,
+    Contents,
+    PodAccess,
+    Rejection,
+    Rejections,
+    UsageAccess,
+    Waits,
+)
 from sim.servers.ledger_store import SCRATCH
 
 _Connect = Callable[[Login, str], AbstractContextManager[Fetch]]
@@ -89,10 +97,10 @@ def _contents(connect: _Connect, pod: PodAccess) -> Contents:
     return contents_of(table_count, row_counts)
 
 
-def _sessions(connect: _Connect, pod: PodAccess) -> list[Session]:
+def _sessions(connect: _Connect, pod: PodAccess) -> list[ClientSession]:
     with connect(pod.login, "") as fetch:
         return [
-            Session(
+            ClientSession(
                 address=address.removeprefix("::ffff:"),
                 port=port,
                 waits=Waits.NOTIFICATIONS if listens else Waits.NOTHING,

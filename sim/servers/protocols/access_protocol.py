@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol
 
-from sim.servers.answers import Answer
+from sim.servers.answers import AccessAnswer
 from sim.servers.mysql.permission_probes import SqlAttempt
 from sim.servers.object_store.permission_probes import S3Key, StoreAttempt
 from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
@@ -21,7 +21,9 @@ class SqlAccess(Protocol):
 
     name: str
 
-    def attempts(self, user: str, password: str, schema: str, attempts: Sequence[SqlAttempt]) -> tuple[Answer, ...]:
+    def attempts(
+        self, user: str, password: str, schema: str, attempts: Sequence[SqlAttempt]
+    ) -> tuple[AccessAnswer, ...]:
         """Try each statement over one connection; a single answer if the login itself is refused."""
         ...
 
@@ -43,11 +45,13 @@ class SqlAccess(Protocol):
 class BrokerAccess(Protocol):
     """The cluster's users and permissions."""
 
-    def attempts(self, user: str, password: str, vhost: str, attempts: Sequence[BrokerAttempt]) -> tuple[Answer, ...]:
+    def attempts(
+        self, user: str, password: str, vhost: str, attempts: Sequence[BrokerAttempt]
+    ) -> tuple[AccessAnswer, ...]:
         """Try each operation, with one answer each; a single answer if the login itself is refused."""
         ...
 
-    def management(self, user: str, password: str, path: str) -> Answer:
+    def management(self, user: str, password: str, path: str) -> AccessAnswer:
         """``GET /api/<path>``; the HTTP status is the code."""
         ...
 
@@ -68,7 +72,7 @@ class StoreAccess(Protocol):
 
     name: str
 
-    def attempt(self, key: S3Key | None, attempt: StoreAttempt, bucket: str, name: str) -> Answer:
+    def attempt(self, key: S3Key | None, attempt: StoreAttempt, bucket: str, name: str) -> AccessAnswer:
         """The code is the HTTP status, the message S3's own error code."""
         ...
 
@@ -76,7 +80,7 @@ class StoreAccess(Protocol):
         """A pre-signed URL; a negative ``expires_s`` gives one that expired that long ago. Sends no request."""
         ...
 
-    def follow(self, method: str, url: str, body: bytes = b"") -> Answer: ...
+    def follow(self, method: str, url: str, body: bytes = b"") -> AccessAnswer: ...
     def policy(self, bucket: str) -> Mapping[str, Any]:
         """The bucket's policy document, empty when it has none."""
         ...
@@ -100,7 +104,7 @@ class CacheAccess(Protocol):
 
     def attempts(
         self, user: str | None, password: str | None, commands: Sequence[tuple[str, ...]]
-    ) -> tuple[Answer, ...]:
+    ) -> tuple[AccessAnswer, ...]:
         """Run each command over one connection; sends no AUTH when ``password`` is None.
 
         ``user`` None is the default user. A single answer if AUTH itself is refused.

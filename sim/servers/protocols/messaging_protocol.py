@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
 from sim.history import Outcome
-from sim.servers.answers import Answer
+from sim.servers.answers import AccessAnswer
 
 ConsumerMode = Literal["async", "polling", "auto-ack"]
 """``async`` uses ``basic.consume`` (the broker pushes messages), ``polling`` uses ``basic.get`` for each message.
@@ -150,7 +150,7 @@ class BrokerCluster(Protocol):
 
     nodes: tuple[str, ...]
 
-    def handshake(self, node: str, user: str, password: str, vhost: str) -> Answer: ...
+    def handshake(self, node: str, user: str, password: str, vhost: str) -> AccessAnswer: ...
     def tuning(self, node: str) -> Tuning: ...
     def version(self, node: str) -> str: ...
     def running_nodes(self, node: str) -> tuple[str, ...]:

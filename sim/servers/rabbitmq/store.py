@@ -17,10 +17,10 @@ from sim.servers.discovered.store import (
     ImageRecipe,
     Ledger,
     Listener,
-    Pod,
-    Section,
+    ServerPod,
     Setting,
     Store,
+    TopologySection,
     directory_of,
     listener_at,
 )
@@ -77,7 +77,7 @@ def _data_directory(container: Container) -> DataDirectory:
     return directory_of(container, given, DataDirectory(DATA_PATH, "/var/lib/rabbitmq"), _BITNAMI)
 
 
-def _durability(container: Container, pod: Pod) -> Durability:
+def _durability(container: Container, pod: ServerPod) -> Durability:
     named = container.variable("RABBITMQ_NODENAME", "RABBITMQ_NODE_NAME")
     if pod.keeps_hostname or "@" in text_of(named):
         return Durability()
@@ -95,7 +95,7 @@ def _arguments(_build: ResolvedImage, reference: str) -> Mapping[str, str]:
 STORE = Store(
     name="rabbitmq",
     title="RabbitMQ",
-    section=Section.BROKER,
+    section=TopologySection.BROKER,
     images=("rabbitmq",),
     port=_PORT,
     port_suffices=True,

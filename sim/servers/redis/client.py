@@ -13,7 +13,7 @@ from redis.retry import Retry
 
 from sim.errors import Refused, Unreachable
 from sim.servers.endpoint import Endpoint
-from sim.servers.protocol import Answer
+from sim.servers.protocol import AccessAnswer
 from sim.servers.redis import holders
 from sim.servers.redis.ledger_store import RedisLedgerStore
 from sim.servers.redis.streams import RedisStreams
@@ -31,7 +31,7 @@ class RedisServer:
         self._endpoint = endpoint
         self._password = password
 
-    def authenticate(self, password: str | None) -> Answer:
+    def authenticate(self, password: str | None) -> AccessAnswer:
         return redis_ping(self.name, self._endpoint(), password)
 
     def version(self) -> str:
@@ -147,14 +147,14 @@ class RedisSession:
         self._client.close()
 
 
-def redis_ping(name: str, endpoint: Endpoint, password: str | None) -> Answer:
+def redis_ping(name: str, endpoint: Endpoint, password: str | None) -> AccessAnswer:
     """AUTH with ``password`` unless None, then PING. Raises Unreachable when the server did not answer."""
     try:
         with map_driver_errors(name), client_of(endpoint, password) as client:
             client.ping()
     except Refused as refusal:
-        return Answer(accepted=False, code=refusal.code, message=refusal.evidence)
-    return Answer(accepted=True, code="0")
+        return AccessAnswer(accepted=False, code=refusal.code, message=refusal.evidence)
+    return AccessAnswer(accepted=True, code="0")
 
 
 def client_of(endpoint: Endpoint, password: str | None, user: str | None = None) -> redis.Redis:

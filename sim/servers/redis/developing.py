@@ -15,7 +15,7 @@ from sim.servers.discovered.developing import Developing, OwnData, Terminal, url
 from sim.servers.discovered.login import Credentials
 from sim.servers.endpoint import Endpoint
 from sim.servers.redis import holders
-from sim.servers.redis.discovered.connection import Connection
+from sim.servers.redis.discovered.connection import RedisConnection
 from sim.servers.redis.discovered.inspection import DEFAULT_USER
 
 _KEYS_AT_ONCE = 200
@@ -45,7 +45,7 @@ def _terminal(port: int, account: Credentials) -> Terminal:
     return ("redis-cli", "-p", str(port), *named), {"REDISCLI_AUTH": password} if password else {}
 
 
-def _functions(connection: Connection) -> bytes | None:
+def _functions(connection: RedisConnection) -> bytes | None:
     """None before Redis 7, which has none."""
     dump: bytes | None = connection.ask_all([("FUNCTION", "DUMP")])[0]
     return dump
@@ -61,17 +61,17 @@ class _Keys(OwnData):
     lives_in_memory = has_unsaved = True
 
     def unrecordable(self) -> str:
-        with closing(Connection(self.client.login)) as connection:
+        with closing(RedisConnection(self.client.login)) as connection:
             self._require_readable(connection)
         return ""
 
-    def _require_readable(self, connection: Connection) -> None:
+    def _require_readable(self, connection: RedisConnection) -> None:
         if connection.ask(methodcaller("info", "cluster")).get("cluster_enabled"):
             raise RigError("It is a Redis Cluster.")
         connection.ask(methodcaller("dump", ""))  # the command may be disabled
 
     def record(self) -> None:
-        with closing(Connection(self.client.login)) as connection:
+        with closing(RedisConnection(self.client.login)) as connection:
             self._require_readable(connection)
             for database, keys in self._keys(connection):
                 self.client.rows.write(self._dumps(connection, keys), database)
@@ -79,7 +79,7 @@ class _Keys(OwnData):
             if functions := _functions(connection):
                 self.client.rows.file(_FUNCTIONS).write_bytes(functions)
 
-    def _dumps(self, connection: Connection, keys: Iterator[bytes]) -> Iterator[_Entry]:
+    def _dumps(self, connection: RedisConnection, keys: Iterator[bytes]) -> Iterator[_Entry]:
         while some := list(islice(keys, _KEYS_AT_ONCE)):
             values = connection.ask_all([("DUMP", key) for key in some])
             lifetimes_ms = connection.ask_all([("PTTL", key) for key in some])
@@ -92,7 +92,7 @@ class _Keys(OwnData):
 
     def record_unsaved(self, *, is_shut_down: bool) -> None:
         if is_shut_down:
-            with closing(Connection(self.client.login)) as connection:
+            with closing(RedisConnection(self.client.login)) as connection:
                 if connection.ask(methodcaller("info", "persistence")).get("aof_enabled"):
                     self.client.rows.file(_IN_ITS_FILES).touch()
                     return
@@ -108,7 +108,7 @@ class _Keys(OwnData):
 
     def restore_unsaved(self) -> None:
         if not self.client.rows.file(_IN_ITS_FILES).exists():
-            with closing(Connection(self.client.login)) as connection:
+            with closing(RedisConnection(self.client.login)) as connection:
                 connection.ask_all([("CLIENT", "UNPAUSE")])  # its shutdown may have been called off
             self.restore()
 
@@ -117,7 +117,7 @@ class _Keys(OwnData):
 
     def _restore(self, entries_of: Callable[[str], Iterator[_Entry]]) -> tuple[int, int]:
         removed = returned = 0
-        with closing(Connection(self.client.login)) as connection:
+        with closing(RedisConnection(self.client.login)) as connection:
             for database, keys in self._keys(connection):
                 added = set(keys)
                 entries = entries_of(database) if database in self.fresh.other else iter(())
@@ -136,16 +136,16 @@ class _Keys(OwnData):
                 self._send(connection, [("FUNCTION", "RESTORE", recorded, "FLUSH")])
         return removed, returned
 
-    def _send(self, connection: Connection, commands: Sequence[Sequence[object]]) -> None:
+    def _send(self, connection: RedisConnection, commands: Sequence[Sequence[object]]) -> None:
         if None in connection.ask_all(commands):
             raise RigError(f"{self.name} has rejected {commands[0][0]}.")
 
     def release(self, spared: Collection[str]) -> Sequence[str]:
-        with closing(Connection(self.client.login)) as connection, suppress(Refused):  # CLIENT may be disabled
+        with closing(RedisConnection(self.client.login)) as connection, suppress(Refused):  # CLIENT may be disabled
             return list(connection.ask(lambda client: holders.close_waiting(client, spared)))
         return ()
 
-    def _keys(self, connection: Connection) -> Iterator[tuple[str, Iterator[bytes]]]:
+    def _keys(self, connection: RedisConnection) -> Iterator[tuple[str, Iterator[bytes]]]:
         """Selects each database that has or had keys, and yields its number and its present keys."""
         used = {name.removeprefix("db") for name in connection.ask(methodcaller("info", "keyspace"))}
         for database in sorted(used | self.fresh.other.keys()):

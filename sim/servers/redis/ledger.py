@@ -14,7 +14,7 @@ from sim.servers.discovered.tuning import SettingValues
 from sim.servers.ledger_store import SCRATCH, Fullness, LedgerAccess, LedgerStore
 from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.servers.redis.discovered import persistence
-from sim.servers.redis.discovered.connection import Connection
+from sim.servers.redis.discovered.connection import RedisConnection
 from sim.servers.redis.discovered.sentinel import ask_sentinel
 from sim.servers.redis.discovered.sharded_ledger import ShardedLedger
 from sim.servers.redis.discovered.usage import USAGE
@@ -43,7 +43,7 @@ class _Ledger:
     def __init__(self, login: Login, name: str) -> None:
         self._login = login
         self._prefix = f"{SCRATCH}:{name}:"
-        self._connection = Connection(login)
+        self._connection = RedisConnection(login)
         self._store: LedgerStore | None = None
 
     def write(self, id: str) -> OperationResult:  # noqa: A002 - the entry's name
@@ -78,7 +78,7 @@ class _Ledger:
         return self._store
 
 
-def _is_cluster_node(connection: Connection) -> bool:
+def _is_cluster_node(connection: RedisConnection) -> bool:
     """False, too, for a server that denies INFO."""
     try:
         return bool(connection.ask(methodcaller("info", "cluster")).get("cluster_enabled"))
@@ -90,7 +90,7 @@ def _is_cluster_node(connection: Connection) -> bool:
 
 def _is_replica(login: Login) -> bool:
     """Raises Refused for a Sentinel, and for a Redis Cluster, where each shard has a primary of its own."""
-    with closing(Connection(login)) as connection:
+    with closing(RedisConnection(login)) as connection:
         info = connection.ask(methodcaller("info"))
     persistence.require_data_server(info)
     if info.get("cluster_enabled"):
@@ -100,7 +100,7 @@ def _is_replica(login: Login) -> bool:
 
 def _settings(login: Login) -> SettingValues:
     """Reads most of them from INFO, since many servers have CONFIG disabled."""
-    with closing(Connection(login)) as connection:
+    with closing(RedisConnection(login)) as connection:
         info = connection.ask(methodcaller("info"))
         persistence.require_data_server(info)
         settings = {name: str(info[key]) for name, key in _IN_INFO.items() if key in info}
@@ -112,7 +112,7 @@ def _settings(login: Login) -> SettingValues:
 
 
 def _persistence(login: Login, pod: RunningPod) -> Persistence:
-    with closing(Connection(login)) as connection:
+    with closing(RedisConnection(login)) as connection:
         persistence.require_data_server(connection.ask(methodcaller("info", "server")))
         config: dict[str, str] = {}
         for name in persistence.SETTINGS:
@@ -126,7 +126,7 @@ class _Filler:
     """The server makes the values itself. Were they in its append-only file, it would be killed at each start."""
 
     def __init__(self, login: Login) -> None:
-        self._connection = Connection(login)
+        self._connection = RedisConnection(login)
         self._keys: list[str] = []
         self._evicted_before: int | None = None
 

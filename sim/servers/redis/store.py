@@ -16,10 +16,10 @@ from sim.servers.discovered.store import (
     ImageRecipe,
     Ledger,
     Listener,
-    Pod,
-    Section,
+    ServerPod,
     Setting,
     Store,
+    TopologySection,
     directory_of,
     listener_at,
 )
@@ -91,7 +91,7 @@ def _data_directory(container: Container) -> DataDirectory:
     return directory_of(container, given, DataDirectory(DATA_PATH, DATA_PATH), bitnami)
 
 
-def _durability(container: Container, pod: Pod) -> Durability:
+def _durability(container: Container, pod: ServerPod) -> Durability:
     directives = directives_of(container)
     if directives.values.get("appendonly") == "yes":
         return Durability()
@@ -121,7 +121,7 @@ _OPSTREE = "redis.redis.opstreelabs.in"
 STORE = Store(
     name="redis",
     title="Redis",
-    section=Section.CACHE,
+    section=TopologySection.CACHE,
     images=("redis", "redis-stack", "redis-stack-server", "valkey", "keydb"),
     schemes={"redis": PORT},
     port=PORT,

@@ -63,5 +63,5 @@ class RedisStreams:
                 pipe.memory_usage(f"{self._prefix}{name}")
             return pipe.execute()
 
-        told = self._ask(work)
-        return {name: (int(told[2 * i]), int(told[2 * i + 1] or 0)) for i, name in enumerate(names)}
+        replies = self._ask(work)
+        return {name: (int(replies[2 * i]), int(replies[2 * i + 1] or 0)) for i, name in enumerate(names)}

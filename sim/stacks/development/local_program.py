@@ -106,19 +106,19 @@ class LocalProgram:
         With a watcher a program that has ended waits for the next change, so that a syntax error does not end the
         session.
         """
-        is_told = False
+        has_reported_exit = False
         while is_wanted():
             if watcher is None:
                 assert self._process is not None  # noqa: S101 - the with block has started it
                 with suppress(subprocess.TimeoutExpired):
                     return self._process.wait(_POLL_S)
             elif watcher.changes():
-                is_told = False
+                has_reported_exit = False
                 say("changed: restarting")
                 self.stop()
                 self.start()
-            elif self.exit_code is not None and not is_told:
-                is_told = True
+            elif self.exit_code is not None and not has_reported_exit:
+                has_reported_exit = True
                 say(f"exited with code {self.exit_code}: restarts after the next change")
         return None
 

@@ -28,7 +28,7 @@ _HEAL = f'for _ in $(seq 60); do "$@"; [ $? = {EXIT_UNKNOWN} ] || break; sleep 5
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class LocalProgramSettings:
     """What a local program needs to stand in for pods. ``port`` is where it is to listen; None for a worker."""
 
     variables: Mapping[str, str]

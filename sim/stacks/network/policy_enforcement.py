@@ -18,7 +18,7 @@ from sim.policies.counters import Counters, Tally, read_counters
 from sim.policies.denials import Denial, denials
 from sim.policies.matching import resolve
 from sim.policies.nftables import FAMILY, TABLE, Established, render_removal, render_ruleset
-from sim.policies.objects import Cluster, Direction, one_way
+from sim.policies.objects import Direction, PolicyCluster, one_way
 from sim.stacks.network.network_namespaces import NetworkNamespaces
 
 MISSING = "no policy is in force"
@@ -45,21 +45,21 @@ class PolicyEnforcer:
     attaches to a running stack, it comes from the stack's saved state.
     """
 
-    def __init__(self, networks: NetworkNamespaces, cluster: Cluster, pods: Mapping[str, str]) -> None:
+    def __init__(self, networks: NetworkNamespaces, cluster: PolicyCluster, pods: Mapping[str, str]) -> None:
         self._networks = networks
         self._pods = pods
         self._resolved = resolve(cluster)
         self._expected: dict[str, str] = {}
 
     @property
-    def cluster(self) -> Cluster:
+    def cluster(self) -> PolicyCluster:
         return self._resolved.cluster
 
     def apply_to_pod(self, pod: str) -> None:
         """Apply the policies in one pod. Raises RigError with nftables' error message."""
         self._set(pod, render_ruleset(self._resolved, self.cluster.pod(pod)))
 
-    def enforce(self, cluster: Cluster, established: Established = Established.SURVIVES) -> None:
+    def enforce(self, cluster: PolicyCluster, established: Established = Established.SURVIVES) -> None:
         """Apply other policies, or the same policies with other labels, in every pod."""
         self._resolved, self._expected = resolve(cluster), {}
         resolved = self._resolved

@@ -32,7 +32,7 @@ class Series:
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class CallTarget:
     """Where requests go: the address of a pod, a port, and the host name that they ask for."""
 
     address: str
@@ -50,7 +50,7 @@ class Called:
     text: str
 
 
-def command(target: Target, series: Sequence[Series]) -> tuple[str, ...]:
+def command(target: CallTarget, series: Sequence[Series]) -> tuple[str, ...]:
     """The program to run in the pod's network, with Python."""
     asked = {"to": [target.address, target.port, target.host], "series": [asdict(one) for one in series]}
     return ("python3", "-c", _PROGRAM.read_text(encoding="utf-8"), json.dumps(asked))

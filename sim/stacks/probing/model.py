@@ -46,7 +46,7 @@ class Edge:
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class ProbeQuestion:
     """``hello`` None: a connection is enough.
 
     Otherwise send it (empty: send nothing) and wait for the server's answer.
@@ -57,7 +57,7 @@ class Question:
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class ProbeAnswer:
     """``evidence`` is what the probe received: a greeting, the kernel's error text, or addresses."""
 
     reach: Reach

@@ -8,9 +8,9 @@ from typing import Protocol as TypingProtocol
 
 from sim.policies.counters import Counters
 from sim.policies.nftables import Established
-from sim.policies.objects import Cluster, Direction, Protocol
-from sim.stacks.probing.calls import Called, Series, Target
-from sim.stacks.probing.model import Answer, Edge, Listener, Question
+from sim.policies.objects import Direction, PolicyCluster, Protocol
+from sim.stacks.probing.calls import Called, CallTarget, Series
+from sim.stacks.probing.model import Edge, Listener, ProbeAnswer, ProbeQuestion
 
 
 class PodNetwork(TypingProtocol):
@@ -23,11 +23,11 @@ class PodNetwork(TypingProtocol):
     """Whether the topology's policies are enforced here by default; False under ``--no-policies``."""
 
     @property
-    def cluster(self) -> Cluster:
+    def cluster(self) -> PolicyCluster:
         """The pods, with the labels and policies that were applied last."""
         ...
 
-    def enforce(self, cluster: Cluster, established: Established = Established.SURVIVES) -> None:
+    def enforce(self, cluster: PolicyCluster, established: Established = Established.SURVIVES) -> None:
         """Apply ``cluster``'s policies in every pod of the network."""
         ...
 
@@ -46,7 +46,7 @@ class PodNetwork(TypingProtocol):
         """
         ...
 
-    def probe(self, questions: Sequence[Question], timeout_s: float) -> tuple[Answer, ...]:
+    def probe(self, questions: Sequence[ProbeQuestion], timeout_s: float) -> tuple[ProbeAnswer, ...]:
         """Run all probes at once; results are in order. A UDP probe needs one of our listeners to confirm arrival."""
         ...
 
@@ -54,22 +54,22 @@ class PodNetwork(TypingProtocol):
         """Run these listeners inside the ``with`` block. Raises RigError for a port that is taken."""
         ...
 
-    def resolve(self, pod: str, name: str, protocol: Protocol, timeout_s: float) -> Answer:
+    def resolve(self, pod: str, name: str, protocol: Protocol, timeout_s: float) -> ProbeAnswer:
         """Resolve a fully qualified name from inside ``pod``; the addresses are the evidence."""
         ...
 
-    def open_flow(self, edge: Edge, timeout_s: float) -> Answer:
+    def open_flow(self, edge: Edge, timeout_s: float) -> ProbeAnswer:
         """Open a connection to one of our listeners and keep it open."""
         ...
 
-    def ask_flow(self, edge: Edge, timeout_s: float) -> Answer:
+    def ask_flow(self, edge: Edge, timeout_s: float) -> ProbeAnswer:
         """Check whether that connection still carries bytes both ways. The check leaves it open."""
         ...
 
-    def call(self, pod: str, target: Target, series: Sequence[Series]) -> tuple[tuple[Called, ...], ...]:
+    def call(self, pod: str, target: CallTarget, series: Sequence[Series]) -> tuple[tuple[Called, ...], ...]:
         """Send these HTTPS requests from ``pod``, one after the other; returns their results, by series."""
         ...
 
-    def first_packets(self, pod: str, questions: Sequence[Question], timeout_s: float) -> tuple[Answer, ...]:
+    def first_packets(self, pod: str, questions: Sequence[ProbeQuestion], timeout_s: float) -> tuple[ProbeAnswer, ...]:
         """Start a container in ``pod`` whose first packets are these probes, and wait until it exits."""
         ...

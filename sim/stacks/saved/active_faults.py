@@ -82,7 +82,7 @@ def heal(
     Returns the healed faults. ``wait_ready`` is called for each server that an undo step may have started. An error
     does not stop the rest; the first one is raised at the end.
     """
-    mended: list[ActiveFault] = []
+    healed: list[ActiveFault] = []
     first: SimError | None = None
     for one in reversed([p for p in load(stack_id) if which(p)]):
         try:
@@ -93,10 +93,10 @@ def heal(
             first = first or error
         else:
             clear(stack_id, one)
-            mended.append(one)
+            healed.append(one)
     if first is not None:
         raise first
-    return tuple(mended)
+    return tuple(healed)
 
 
 def is_replaced(stack_id: str, pod: str) -> bool:

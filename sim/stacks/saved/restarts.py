@@ -13,7 +13,7 @@ from sim.stacks.saved import checkpoints, state
 from sim.stacks.saved.checkpoints import Checkpoint
 
 
-class Phase(StrEnum):
+class RestartPhase(StrEnum):
     FROZEN = "frozen"
     """The containers are copied while they are frozen. The nodes thaw them by themselves."""
     STOPPING = "stopping"
@@ -27,10 +27,10 @@ class Phase(StrEnum):
 
 
 @dataclass(slots=True, kw_only=True)
-class Restart:
+class StackRestart:
     begun_by: str
     """The subject of a sentence: ``A test run``."""
-    phase: Phase
+    phase: RestartPhase
     checkpoint: Checkpoint
     keeps_data: bool = True
     """Whether the stack has its developer's data afterwards, as it has not after a reset."""
@@ -44,18 +44,18 @@ class Restart:
     """Why the last attempt to finish it has failed."""
 
 
-_RESTART = TypeAdapter(Restart)
+_RESTART = TypeAdapter(StackRestart)
 
 
 def file_of(stack_id: str) -> Path:
     return state.folder(stack_id) / "restart.json"
 
 
-def save(stack_id: str, restart: Restart) -> None:
+def save(stack_id: str, restart: StackRestart) -> None:
     checkpoints.write_with_rows(file_of(stack_id), _RESTART.dump_json(restart), stack_id, restart.checkpoint)
 
 
-def load(stack_id: str) -> Restart | None:
+def load(stack_id: str) -> StackRestart | None:
     """Raises RigError for one that cannot be read."""
     file = file_of(stack_id)
     try:

@@ -197,8 +197,8 @@ def opened(source: Path) -> Iterator[SnapshotFile]:
 
 def _header(source: Path, archive: zipfile.ZipFile) -> dict[str, Any]:
     try:
-        told: dict[str, Any] = parse_stored_json(archive.read(_STATE), source)
-        kind, schema = told["format"], told["schema"]
+        header: dict[str, Any] = parse_stored_json(archive.read(_STATE), source)
+        kind, schema = header["format"], header["schema"]
     except (KeyError, TypeError, ValueError, OSError, *_DAMAGED) as error:
         raise _refused(source, f"it has no readable {_STATE}") from error
     if kind != _FORMAT:
@@ -206,9 +206,9 @@ def _header(source: Path, archive: zipfile.ZipFile) -> dict[str, Any]:
     if schema not in (OF_DOCUMENTED, OF_MANIFESTS):
         raise BadInput(
             f"{source} has format {schema}; this version of sim reads formats {OF_DOCUMENTED} and {OF_MANIFESTS}.",
-            next_step=f"restore it with sim {told.get('saved_by', '')}, which wrote it",
+            next_step=f"restore it with sim {header.get('saved_by', '')}, which wrote it",
         )
-    return told
+    return header
 
 
 def _member(server: str) -> str:

@@ -6,7 +6,7 @@ import ipaddress
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
-from sim.policies.objects import Cluster, Namespace, NetworkPolicy, Pod, PodPort, Protocol
+from sim.policies.objects import Namespace, NetworkPolicy, Pod, PodPort, PolicyCluster, Protocol
 from sim.topology.plan.model import Plan, ServerSpec
 
 DNS_NAMESPACE = "kube-system"
@@ -23,21 +23,21 @@ DNS_POD = Pod(
 )
 
 
-def cluster_of(plan: Plan, policies: Iterable[NetworkPolicy] | None = None) -> Cluster:
+def cluster_of(plan: Plan, policies: Iterable[NetworkPolicy] | None = None) -> PolicyCluster:
     """All pods of the plan, under the plan's policies or the given ones, which are always enforced."""
     found = cluster_on(plan.subnet, map(pod_of, plan.pods), plan.policies if policies is None else policies)
     nodes = (*found.node_addresses, *filter(None, [plan.source_address]))
     return replace(found, node_addresses=nodes, audited=plan.audit_policies and policies is None)
 
 
-def cluster_on(subnet: str, pods: Iterable[Pod], policies: Iterable[NetworkPolicy]) -> Cluster:
+def cluster_on(subnet: str, pods: Iterable[Pod], policies: Iterable[NetworkPolicy]) -> PolicyCluster:
     """Pods on one engine network, whose bridge acts as the node. Namespaces are those of the pods and the policies."""
     everyone, rules = (DNS_POD, *pods), tuple(policies)
     named = dict.fromkeys((*(pod.namespace for pod in everyone), *(policy.namespace for policy in rules)))
-    return Cluster(tuple(Namespace.named(name) for name in named), everyone, rules, (node_address(subnet),))
+    return PolicyCluster(tuple(Namespace.named(name) for name in named), everyone, rules, (node_address(subnet),))
 
 
-def with_pods(cluster: Cluster, pods: Sequence[Pod]) -> Cluster:
+def with_pods(cluster: PolicyCluster, pods: Sequence[Pod]) -> PolicyCluster:
     """``cluster`` with additional pods and their namespaces."""
     known = {namespace.name for namespace in cluster.namespaces}
     new = [Namespace.named(name) for name in dict.fromkeys(pod.namespace for pod in pods) if name not in known]

@@ -9,13 +9,13 @@ from sim.support.quantities import format_cpu, format_memory
 from sim.topology.fields import Resources
 from sim.topology.model import Topology
 from sim.topology.promql import expression_problem
-from sim.topology.validation.findings import Finding, duplicates
+from sim.topology.validation.findings import TopologyFinding, duplicates
 
 _FAIL2BAN = "fail2ban"
 MIN_LIMIT_BYTES = 6 * 2**20  # container engines refuse a lower memory limit
 
 
-def port_findings(topology: Topology) -> Iterator[Finding]:
+def port_findings(topology: Topology) -> Iterator[TopologyFinding]:
     """Each port number of a server has only one purpose."""
     broker, store, gateway = topology.broker, topology.object_store, topology.gateway
     servers: tuple[tuple[str, Mapping[str, int]], ...] = (
@@ -36,10 +36,10 @@ def port_findings(topology: Topology) -> Iterator[Finding]:
         yield from duplicates("port", ((port, (server, key)) for key, port in ports.items()))
     for kind, other in topology.servers.items():
         if not other.port and kind != _FAIL2BAN:
-            yield Finding(("servers", kind), "expected a 'port', on which it listens", at_key=True)
+            yield TopologyFinding(("servers", kind), "expected a 'port', on which it listens", at_key=True)
 
 
-def argument_findings(topology: Topology) -> Iterator[Finding]:
+def argument_findings(topology: Topology) -> Iterator[TopologyFinding]:
     """A ``--port`` argument must match the server's port in the topology."""
     servers: list[tuple[str, int, Sequence[str]]] = [
         ("databaseServer", topology.database_server.port, topology.database_server.args)
@@ -53,10 +53,12 @@ def argument_findings(topology: Topology) -> Iterator[Finding]:
             if name == "--port" and not given and index + 1 < len(args):
                 at, given = index + 1, args[index + 1]
             if name == "--port" and given != str(port):
-                yield Finding((server, "args", at), f"expected {port}, to match {server}.port, found {shown(given)}")
+                yield TopologyFinding(
+                    (server, "args", at), f"expected {port}, to match {server}.port, found {shown(given)}"
+                )
 
 
-def scrape_findings(topology: Topology) -> Iterator[Finding]:
+def scrape_findings(topology: Topology) -> Iterator[TopologyFinding]:
     """A scrape job's port must be one on which its targets serve metrics."""
     monitoring = topology.monitoring
     serving: dict[str, set[int]] = {
@@ -78,20 +80,20 @@ def scrape_findings(topology: Topology) -> Iterator[Finding]:
         if ports is not None and job.port not in ports:
             known = " or ".join(str(port) for port in sorted(ports))
             message = f"expected {known}, where target '{job.target}' serves metrics, found {job.port}"
-            yield Finding((*root, index, "port"), message)
+            yield TopologyFinding((*root, index, "port"), message)
         if job.interval_s <= 0:
-            yield Finding((*root, index, "interval"), "expected a duration above 0s")
+            yield TopologyFinding((*root, index, "interval"), "expected a duration above 0s")
 
 
-def ingress_findings(topology: Topology) -> Iterator[Finding]:
+def ingress_findings(topology: Topology) -> Iterator[TopologyFinding]:
     """An ingress controller needs to be told what it serves."""
     if topology.ingress is None and "traefik" in topology.servers:
         message = "expected an 'ingress' in this topology, which says what it serves: add that, or remove this, too"
-        yield Finding(("servers", "traefik"), message, at_key=True)
+        yield TopologyFinding(("servers", "traefik"), message, at_key=True)
     yield from _ban_findings(topology)
 
 
-def _ban_findings(topology: Topology) -> Iterator[Finding]:
+def _ban_findings(topology: Topology) -> Iterator[TopologyFinding]:
     """Fail2Ban shares the ingress controller's pod, and needs to be told whom to ban."""
     bans = topology.ingress.bans if topology.ingress else ()
     yield from duplicates("ban", ((ban.name, ("ingress", "bans", index, "name")) for index, ban in enumerate(bans)))
@@ -99,20 +101,20 @@ def _ban_findings(topology: Topology) -> Iterator[Finding]:
         return
     if "traefik" not in topology.servers:
         message = "expected 'traefik' among the servers, whose pod it shares: add that, or remove this, too"
-        yield Finding(("servers", _FAIL2BAN), message, at_key=True)
+        yield TopologyFinding(("servers", _FAIL2BAN), message, at_key=True)
     elif topology.ingress is not None and not bans:
         message = "expected 'bans' in 'ingress', which say whom it bans: add them, or remove this"
-        yield Finding(("servers", _FAIL2BAN), message, at_key=True)
+        yield TopologyFinding(("servers", _FAIL2BAN), message, at_key=True)
 
 
-def log_findings(topology: Topology) -> Iterator[Finding]:
+def log_findings(topology: Topology) -> Iterator[TopologyFinding]:
     """A log agent needs a place for what it collects."""
     if topology.cache is None and "log-agent" in topology.servers:
         message = "expected a 'cache' in this topology, which keeps the logs: add that, or remove this, too"
-        yield Finding(("servers", "log-agent"), message, at_key=True)
+        yield TopologyFinding(("servers", "log-agent"), message, at_key=True)
 
 
-def alert_findings(topology: Topology) -> Iterator[Finding]:
+def alert_findings(topology: Topology) -> Iterator[TopologyFinding]:
     """Each severity must have exactly one route, and each rule's severity a route."""
     rules, routes = topology.monitoring.prometheus.rules, topology.monitoring.alertmanager.routes
     rule_root: Path = ("monitoring", "prometheus", "rules")
@@ -128,15 +130,15 @@ def alert_findings(topology: Topology) -> Iterator[Finding]:
     for index, rule in enumerate(rules):
         problem = expression_problem(rule.expr)
         if problem:
-            yield Finding((*rule_root, index, "expr"), f"{rule.name}: {problem}: {shown(rule.expr)}")
+            yield TopologyFinding((*rule_root, index, "expr"), f"{rule.name}: {problem}: {shown(rule.expr)}")
         if rule.severity not in routed:
             message = (
                 f"expected a severity that has a route, found {shown(rule.severity)}: no receiver would be notified"
             )
-            yield Finding((*rule_root, index, "severity"), message)
+            yield TopologyFinding((*rule_root, index, "severity"), message)
 
 
-def resource_findings(topology: Topology) -> Iterator[Finding]:
+def resource_findings(topology: Topology) -> Iterator[TopologyFinding]:
     """Requests must not exceed limits: Kubernetes refuses such a container."""
     monitoring, grafana, vault = topology.monitoring, topology.observability.grafana, topology.security.vault
     holders: tuple[tuple[Path, Resources], ...] = (
@@ -161,14 +163,16 @@ def resource_findings(topology: Topology) -> Iterator[Finding]:
             message = (
                 f"expected at least {format_memory(MIN_LIMIT_BYTES)}, found {small}; write the unit, such as 512Mi"
             )
-            yield Finding((*path, "limits", "memory"), message)
+            yield TopologyFinding((*path, "limits", "memory"), message)
     for path, resources in holders:
         asked, allowed = resources.requests, resources.limits
         if asked.memory_bytes and allowed.memory_bytes and asked.memory_bytes > allowed.memory_bytes:
             limit, found = format_memory(allowed.memory_bytes), format_memory(asked.memory_bytes)
-            yield Finding(
+            yield TopologyFinding(
                 (*path, "resources", "requests", "memory"), f"expected at most the limit {limit}, found {found}"
             )
         if asked.cpu_cores and allowed.cpu_cores and asked.cpu_cores > allowed.cpu_cores:
             limit, found = format_cpu(allowed.cpu_cores), format_cpu(asked.cpu_cores)
-            yield Finding((*path, "resources", "requests", "cpu"), f"expected at most the limit {limit}, found {found}")
+            yield TopologyFinding(
+                (*path, "resources", "requests", "cpu"), f"expected at most the limit {limit}, found {found}"
+            )

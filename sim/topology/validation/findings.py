@@ -9,7 +9,7 @@ from sim.support.problems import Path, shown, spell_path, suggest
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class TopologyFinding:
     """``at_key``: the error is in the entry's name, not in its value."""
 
     path: Path
@@ -17,17 +17,17 @@ class Finding:
     at_key: bool = False
 
 
-def unknown(path: Path, noun: str, name: str, known: Iterable[str]) -> Finding:
+def unknown(path: Path, noun: str, name: str, known: Iterable[str]) -> TopologyFinding:
     """A reference to a name that does not exist."""
     article = "an" if noun[0] in "aeiou" else "a"
-    return Finding(path, f"expected the name of {article} {noun}, found {shown(name)}{suggest(name, known)}")
+    return TopologyFinding(path, f"expected the name of {article} {noun}, found {shown(name)}{suggest(name, known)}")
 
 
-def duplicates(noun: str, claims: Iterable[tuple[str | int, Path]]) -> Iterator[Finding]:
+def duplicates(noun: str, claims: Iterable[tuple[str | int, Path]]) -> Iterator[TopologyFinding]:
     """One finding for each value that an earlier path already uses."""
     first: dict[str | int, Path] = {}
     for value, path in claims:
         if value in first:
             found = shown(str(value), quoted=isinstance(value, str))
-            yield Finding(path, f"{noun} {found} is already taken by {spell_path(first[value])}")
+            yield TopologyFinding(path, f"{noun} {found} is already taken by {spell_path(first[value])}")
         first.setdefault(value, path)

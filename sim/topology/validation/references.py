@@ -22,7 +22,7 @@ from sim.topology.validation.consistency import (
     resource_findings,
     scrape_findings,
 )
-from sim.topology.validation.findings import Finding, duplicates, unknown
+from sim.topology.validation.findings import TopologyFinding, duplicates, unknown
 from sim.topology.validation.ownership import bucket_findings, cache_findings, database_findings, dependency_findings
 from sim.topology.validation.program_checks import program_findings
 
@@ -31,7 +31,7 @@ GATEWAY = "gateway"
 OTHERS = "others"
 
 
-def reference_findings(topology: Topology) -> list[Finding]:
+def reference_findings(topology: Topology) -> list[TopologyFinding]:
     """All inconsistencies between the parts of ``topology``; empty if there are none."""
     checks = (
         database_findings,
@@ -57,7 +57,7 @@ def reference_findings(topology: Topology) -> list[Finding]:
     return list(chain.from_iterable(check(topology) for check in checks))
 
 
-def _namespaces(topology: Topology) -> Iterator[Finding]:
+def _namespaces(topology: Topology) -> Iterator[TopologyFinding]:
     names = {namespace.name for namespace in topology.namespaces}
     named: tuple[tuple[Path, str], ...] = (
         (("broker", "namespace"), topology.broker.namespace),
@@ -72,10 +72,10 @@ def _namespaces(topology: Topology) -> Iterator[Finding]:
     yield from duplicates("namespace", ((n.name, ("namespaces", i, "name")) for i, n in entries))
     yield from duplicates("role", ((n.role, ("namespaces", i, "role")) for i, n in entries))
     if not any(namespace.role == "main" for namespace in topology.namespaces):
-        yield Finding(("namespaces",), "expected one namespace with the role 'main', found none", at_key=True)
+        yield TopologyFinding(("namespaces",), "expected one namespace with the role 'main', found none", at_key=True)
 
 
-def _environments(topology: Topology) -> Iterator[Finding]:
+def _environments(topology: Topology) -> Iterator[TopologyFinding]:
     for path, named in _named_environments(topology):
         if named not in topology.environments:
             yield unknown(path, "environment", named, topology.environments)
@@ -104,7 +104,7 @@ def _named_environments(topology: Topology) -> Iterator[tuple[Path, str]]:
     yield from ((("gitops", i, "environment"), sync.environment) for i, sync in enumerate(topology.gitops))
 
 
-def _names(topology: Topology) -> Iterator[Finding]:
+def _names(topology: Topology) -> Iterator[TopologyFinding]:
     """Names of servers, Deployments and pods must all be unique, because each is used as a container's name."""
     monitoring, observability = topology.monitoring, topology.observability
     most = max((environment.replicas for environment in topology.environments.values()), default=1)
@@ -146,7 +146,7 @@ def _names(topology: Topology) -> Iterator[Finding]:
     for reserved in (GATEWAY, OTHERS):
         if reserved in topology.services:
             message = f"'{reserved}' means something else in the autoscaling table: expected another name"
-            yield Finding(("services", reserved), message, at_key=True)
+            yield TopologyFinding(("services", reserved), message, at_key=True)
 
 
 def _deployed(name: str, replicas: int) -> tuple[str, ...]:
@@ -154,7 +154,7 @@ def _deployed(name: str, replicas: int) -> tuple[str, ...]:
     return tuple(dict.fromkeys((name, *pod_names(name, replicas))))
 
 
-def _broker(topology: Topology) -> Iterator[Finding]:
+def _broker(topology: Topology) -> Iterator[TopologyFinding]:
     broker = topology.broker
     claims: list[tuple[str, Path]] = [
         (exchange.name, ("broker", "exchanges", index, "name")) for index, exchange in enumerate(broker.exchanges)
@@ -163,7 +163,7 @@ def _broker(topology: Topology) -> Iterator[Finding]:
     yield from duplicates("plugin", ((plugin, ("broker", "plugins", i)) for i, plugin in enumerate(broker.plugins)))
 
 
-def _rows(topology: Topology) -> Iterator[Finding]:
+def _rows(topology: Topology) -> Iterator[TopologyFinding]:
     """Each entry in tables about services and environments must refer to an existing one, at most once."""
     scalable = (GATEWAY, OTHERS, *topology.services)
     for index, row in enumerate(topology.autoscaling):
@@ -171,7 +171,7 @@ def _rows(topology: Topology) -> Iterator[Finding]:
             yield unknown(("autoscaling", index, "service"), "service", row.service, scalable)
         if row.max_replicas < row.min_replicas:
             message = f"expected at least minReplicas ({row.min_replicas}), found {row.max_replicas}"
-            yield Finding(("autoscaling", index, "maxReplicas"), message)
+            yield TopologyFinding(("autoscaling", index, "maxReplicas"), message)
     protected = (GATEWAY, *topology.services)
     for index, budget in enumerate(topology.disruption_budgets):
         if budget.service not in protected:
@@ -187,7 +187,7 @@ def _rows(topology: Topology) -> Iterator[Finding]:
     yield from duplicates("name", ((n.name, ("notSimulated", i, "name")) for i, n in enumerate(topology.not_simulated)))
 
 
-def _policies(topology: Topology) -> Iterator[Finding]:
+def _policies(topology: Topology) -> Iterator[TopologyFinding]:
     known = [contradiction.id for contradiction in topology.contradictions]
     rules = topology.security.network_policies.rules
     root: Path = ("security", "networkPolicies", "rules")

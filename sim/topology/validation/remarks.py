@@ -8,17 +8,17 @@ from sim.support.problems import Path
 from sim.topology.metrics import never_firing
 from sim.topology.model import DisruptionBudget, Topology
 from sim.topology.programs import programs
-from sim.topology.validation.findings import Finding
+from sim.topology.validation.findings import TopologyFinding
 
 _HEALTH_PATH = "/health"
 
 
-def remarks(topology: Topology) -> Iterator[Finding]:
+def remarks(topology: Topology) -> Iterator[TopologyFinding]:
     """All warnings, in the order of the file."""
     rules = topology.monitoring.prometheus.rules
     for index, why in never_firing(topology):
         path: Path = ("monitoring", "prometheus", "rules", index, "expr")
-        yield Finding(path, f"{rules[index].name} can never fire: {why}")
+        yield TopologyFinding(path, f"{rules[index].name} can never fire: {why}")
     yield from _health(topology)
     yield from _ports(topology)
     for index, budget in enumerate(topology.disruption_budgets):
@@ -28,24 +28,24 @@ def remarks(topology: Topology) -> Iterator[Finding]:
                 f"no pod of {budget.service} can ever be evicted, so no node that has one can be drained:"
                 f" {budget.min_available} must be available, and there are never more than {most}"
             )
-            yield Finding(("disruptionBudgets", index, "minAvailable"), message)
+            yield TopologyFinding(("disruptionBudgets", index, "minAvailable"), message)
 
 
-def _health(topology: Topology) -> Iterator[Finding]:
+def _health(topology: Topology) -> Iterator[TopologyFinding]:
     """Under the contract, health probes use its path, for stand-ins and real images alike."""
     for key, program in programs(topology).items():
         path: Path = ("gateway", "healthPath") if program is topology.gateway else ("services", key, "healthPath")
         if program.health_path == _HEALTH_PATH:
             continue
         if program.keeps_contract:
-            yield Finding(path, f"it is still probed at {_HEALTH_PATH}, as the services' contract requires")
+            yield TopologyFinding(path, f"it is still probed at {_HEALTH_PATH}, as the services' contract requires")
         else:
-            yield Finding(
+            yield TopologyFinding(
                 path, "this applies only to the services' contract; for this application, set readiness.httpPath"
             )
 
 
-def _ports(topology: Topology) -> Iterator[Finding]:
+def _ports(topology: Topology) -> Iterator[TopologyFinding]:
     """A network rule whose port no server at its destination listens on."""
     broker, store, gateway = topology.broker, topology.object_store, topology.gateway
     own = {service.metrics_port for service in topology.services.values()}
@@ -71,7 +71,7 @@ def _ports(topology: Topology) -> Iterator[Finding]:
             if port not in ports:
                 path: Path = ("security", "networkPolicies", "rules", index, "ports", place)
                 message = f"{rule.name} allows a port on which nothing listens: expected {_either(ports)}, found {port}"
-                yield Finding(path, message)
+                yield TopologyFinding(path, message)
 
 
 def _either(ports: set[int]) -> str:

@@ -128,7 +128,7 @@ def _first_port(facts: Facts) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Link:
+class CausalLink:
     """A failure of one of the ``effects`` follows from one of the ``causes`` that is ``about`` the same thing.
 
     That two findings have one subject is no reason, so the effect must meet the condition ``when``, and the cause
@@ -161,100 +161,100 @@ _WRONG_ACCOUNT = "client-password-differs client-account-unknown client-without-
 _LOGIN_ERROR = _quotes(r"access.denied|access.refused|authenticat|NOAUTH|WRONGPASS|password|unknown database")
 _NETWORK_ERROR = _quotes(NETWORK_ERROR.pattern)
 LINKS = (
-    Link(_DOWN, "key-missing", _quotes("ConfigError|FailedMount"), quoted_name=_missing_key),
-    Link(_DOWN, "reference-missing", _quotes("not found"), quoted_name=_missing_object),
-    Link(_DOWN, "root-refused", _quotes("non-root|as root")),
-    Link(_DOWN, "pod-refused", _quotes("FailedCreate")),
-    Link(_DOWN, "quota-exceeded", _quotes("quota"), about=_namespace),
-    Link(_DOWN, "storage-class-empty", _quotes("unbound"), about=_namespace),
-    Link(_DOWN, "affinity-without-pods", _quotes("pod affinity")),
-    Link(_DOWN, "single-writer-volume", _quotes("FailedAttachVolume|Multi-Attach")),
-    Link(_DOWN, "probe-creates-erlang-cookie", _quotes(r"erlang\.cookie")),
-    Link(_DOWN, "data-directory-not-empty", _quotes(r"lost\+found|not empty|has files in it")),
-    Link(
+    CausalLink(_DOWN, "key-missing", _quotes("ConfigError|FailedMount"), quoted_name=_missing_key),
+    CausalLink(_DOWN, "reference-missing", _quotes("not found"), quoted_name=_missing_object),
+    CausalLink(_DOWN, "root-refused", _quotes("non-root|as root")),
+    CausalLink(_DOWN, "pod-refused", _quotes("FailedCreate")),
+    CausalLink(_DOWN, "quota-exceeded", _quotes("quota"), about=_namespace),
+    CausalLink(_DOWN, "storage-class-empty", _quotes("unbound"), about=_namespace),
+    CausalLink(_DOWN, "affinity-without-pods", _quotes("pod affinity")),
+    CausalLink(_DOWN, "single-writer-volume", _quotes("FailedAttachVolume|Multi-Attach")),
+    CausalLink(_DOWN, "probe-creates-erlang-cookie", _quotes(r"erlang\.cookie")),
+    CausalLink(_DOWN, "data-directory-not-empty", _quotes(r"lost\+found|not empty|has files in it")),
+    CausalLink(
         _DOWN, "data-not-persistent", _quotes("pg_upgrade|postgres/issues/37"), cause_when=_has(Problem.MOUNT_REFUSED)
     ),
-    Link(_DOWN, "data-directory-shared", _quotes(r"\block")),
-    Link(_DOWN, "cache-outgrows-limit", _quotes("OOMKilled")),
-    Link(
+    CausalLink(_DOWN, "data-directory-shared", _quotes(r"\block")),
+    CausalLink(_DOWN, "cache-outgrows-limit", _quotes("OOMKilled")),
+    CausalLink(
         _FAILING,
         "probe-port-unknown port-undeclared variable-not-expanded",
         _quotes("probe"),
         quoted_name=_kind_of_probe,
     ),
-    Link(_DOWN, "broker-too-old-for-operator", _quotes("startup probe")),
-    Link(_DOWN, "liveness-before-start", _quotes("(liveness|startup) probe")),
-    Link(_FAILING, _WRONG_ACCOUNT, _LOGIN_ERROR),
-    Link(_WRONG_ANSWERS, "login-rejected"),
-    Link(_WRONG_ANSWERS, "service-port-dead", about=_referenced, cause_about=_subject),
-    Link("login-rejected", _WRONG_ACCOUNT),
-    Link(_FAILING, "dns-blocked", _quotes(r"resol(ve|ution)|getaddrinfo|EAI_AGAIN|lookup|unknown ?host")),
-    Link(
+    CausalLink(_DOWN, "broker-too-old-for-operator", _quotes("startup probe")),
+    CausalLink(_DOWN, "liveness-before-start", _quotes("(liveness|startup) probe")),
+    CausalLink(_FAILING, _WRONG_ACCOUNT, _LOGIN_ERROR),
+    CausalLink(_WRONG_ANSWERS, "login-rejected"),
+    CausalLink(_WRONG_ANSWERS, "service-port-dead", about=_referenced, cause_about=_subject),
+    CausalLink("login-rejected", _WRONG_ACCOUNT),
+    CausalLink(_FAILING, "dns-blocked", _quotes(r"resol(ve|ution)|getaddrinfo|EAI_AGAIN|lookup|unknown ?host")),
+    CausalLink(
         f"{_FAILING} bucket-missing",
         "host-without-service host-port-unknown host-blocked host-unreachable",
         _NETWORK_ERROR,
         quoted_name=_host_in_variable,
     ),
-    Link("cronjob-fails", "host-blocked", _has(Problem.CONNECTION_DROPPED)),
-    Link("does-not-start", "start-up-deadlock", _quotes("Unhealthy|NotReady|NotListening")),
-    Link("does-not-start", "job-gives-up", _NETWORK_ERROR),
-    Link("requests-fail", "journey-fails url-fails route-fails"),
-    Link("bucket-missing", "host-blocked dns-blocked"),
-    Link("bucket-missing", "server-unreachable", _NETWORK_ERROR, quoted_name=_first_port, about=_namespace),
-    Link("bucket-missing", "job-cannot-fail"),
-    Link("not-applied", "manifest-refused api-not-served pod-refused address-taken"),
-    Link("not-applied", "namespace-missing", _quotes("namespaces .* not found"), about=_namespace),
-    Link("manifest-refused", "manifest-refused api-not-served", _lacks_selector, cause_when=_has_old_api),
-    Link("service-port-dead", f"{_WRONG_PORTS} service-without-pods"),
-    Link("host-unreachable", "host-blocked", _has(Problem.CONNECTION_DROPPED), about=_variable),
-    Link(
+    CausalLink("cronjob-fails", "host-blocked", _has(Problem.CONNECTION_DROPPED)),
+    CausalLink("does-not-start", "start-up-deadlock", _quotes("Unhealthy|NotReady|NotListening")),
+    CausalLink("does-not-start", "job-gives-up", _NETWORK_ERROR),
+    CausalLink("requests-fail", "journey-fails url-fails route-fails"),
+    CausalLink("bucket-missing", "host-blocked dns-blocked"),
+    CausalLink("bucket-missing", "server-unreachable", _NETWORK_ERROR, quoted_name=_first_port, about=_namespace),
+    CausalLink("bucket-missing", "job-cannot-fail"),
+    CausalLink("not-applied", "manifest-refused api-not-served pod-refused address-taken"),
+    CausalLink("not-applied", "namespace-missing", _quotes("namespaces .* not found"), about=_namespace),
+    CausalLink("manifest-refused", "manifest-refused api-not-served", _lacks_selector, cause_when=_has_old_api),
+    CausalLink("service-port-dead", f"{_WRONG_PORTS} service-without-pods"),
+    CausalLink("host-unreachable", "host-blocked", _has(Problem.CONNECTION_DROPPED), about=_variable),
+    CausalLink(
         "host-unreachable",
         "server-unreachable",
         _has(Problem.CONNECTION_DROPPED),
         about=_service_of_host,
         cause_about=_name,
     ),
-    Link("host-unreachable", "host-without-service", _has(Problem.NAME_NOT_FOUND), about=_variable),
-    Link("host-unreachable", "host-port-unknown", _has(Problem.SERVICE_LACKS_PORT), about=_variable),
-    Link(
+    CausalLink("host-unreachable", "host-without-service", _has(Problem.NAME_NOT_FOUND), about=_variable),
+    CausalLink("host-unreachable", "host-port-unknown", _has(Problem.SERVICE_LACKS_PORT), about=_variable),
+    CausalLink(
         "host-unreachable",
         "service-without-pods",
         _has(Problem.SERVICE_WITHOUT_PODS),
         about=_service_of_host,
         cause_about=_name,
     ),
-    Link(
+    CausalLink(
         "host-unreachable",
         f"{_WRONG_PORTS} service-port-dead",
         _has(Problem.CONNECTION_REFUSED),
         about=_service_of_host,
         cause_about=_name,
     ),
-    Link(
+    CausalLink(
         "host-without-service", "backend-missing", about=_service_of_host, cause_about=_referenced_name, keeps_key=True
     ),
-    Link("password-literal server-password-weak", "documented-credentials"),
-    Link("upgrade-loses-data", "data-not-persistent"),
-    Link("writes-lost", "unsafe-flush", _has(Problem.WRITES_BUFFERED), cause_when=_has(Problem.WRITES_BUFFERED)),
-    Link("writes-lost", "split-brain", _is_seen_in_drill(PARTITION)),
-    Link("journey-loses-writes", "writes-lost files-lost unsafe-flush", _has(Problem.STORED_DATA_LOST)),
-    Link("journey-loses-writes", "queue-not-durable cache-outgrows-limit"),
-    Link("journey-writes-stuck", "does-not-reconnect"),
-    Link("single-point-of-failure", "documented-replicas"),
-    Link("service-interrupted requests-dropped", "rollout-stops-all", _is_seen_in_drill(ROLLOUT)),
-    Link("service-interrupted", "documented-budget", _lost_all_pods_in_a_drain),
-    Link("service-interrupted", "liveness-cascades", _follows_a_liveness_kill, keeps_key=True),
-    Link("service-interrupted", "no-failover traffic-before-ready", _has(Problem.DOWN_WITH_A_POD_LEFT)),
-    Link("requests-dropped", "sigterm-ignored"),
-    Link("traffic-before-ready", "documented-probes", cause_when=_is_about_readiness),
-    Link(
+    CausalLink("password-literal server-password-weak", "documented-credentials"),
+    CausalLink("upgrade-loses-data", "data-not-persistent"),
+    CausalLink("writes-lost", "unsafe-flush", _has(Problem.WRITES_BUFFERED), cause_when=_has(Problem.WRITES_BUFFERED)),
+    CausalLink("writes-lost", "split-brain", _is_seen_in_drill(PARTITION)),
+    CausalLink("journey-loses-writes", "writes-lost files-lost unsafe-flush", _has(Problem.STORED_DATA_LOST)),
+    CausalLink("journey-loses-writes", "queue-not-durable cache-outgrows-limit"),
+    CausalLink("journey-writes-stuck", "does-not-reconnect"),
+    CausalLink("single-point-of-failure", "documented-replicas"),
+    CausalLink("service-interrupted requests-dropped", "rollout-stops-all", _is_seen_in_drill(ROLLOUT)),
+    CausalLink("service-interrupted", "documented-budget", _lost_all_pods_in_a_drain),
+    CausalLink("service-interrupted", "liveness-cascades", _follows_a_liveness_kill, keeps_key=True),
+    CausalLink("service-interrupted", "no-failover traffic-before-ready", _has(Problem.DOWN_WITH_A_POD_LEFT)),
+    CausalLink("requests-dropped", "sigterm-ignored"),
+    CausalLink("traffic-before-ready", "documented-probes", cause_when=_is_about_readiness),
+    CausalLink(
         "does-not-recover service-interrupted",
         "writes-lost",
         cause_when=_stayed_down_without_data,
         about=_subject_in_drill,
         keeps_key=True,
     ),
-    Link(
+    CausalLink(
         "does-not-reconnect does-not-recover",
         "writes-lost data-not-persistent",
         _has(Problem.STORED_DATA_LOST),
@@ -262,8 +262,8 @@ LINKS = (
         cause_about=_subject,
         keeps_key=True,
     ),
-    Link(" ".join((*EXPLAINED, "login-rejected")), "server-not-set-up", cause_about=_clients, keeps_key=True),
-    Link("server-not-set-up", _WRONG_ACCOUNT, about=_clients, cause_about=_subject),
-    Link("upgrade-breaks-requests", "url-fails route-fails", _has(Problem.FAILS_WHEN_FRESH), keeps_key=True),
+    CausalLink(" ".join((*EXPLAINED, "login-rejected")), "server-not-set-up", cause_about=_clients, keeps_key=True),
+    CausalLink("server-not-set-up", _WRONG_ACCOUNT, about=_clients, cause_about=_subject),
+    CausalLink("upgrade-breaks-requests", "url-fails route-fails", _has(Problem.FAILS_WHEN_FRESH), keeps_key=True),
 )
 """The first that fits counts."""

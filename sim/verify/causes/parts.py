@@ -39,8 +39,8 @@ def _diagnosis(workload: str, root: Result, edit: Edit) -> Hashable:
     """What another workload must have too, to be in the same part; None if the key says it all."""
     if root.rule.name in _OF_ONE_APPLICATION:
         if len(root.facts.quotes) > 1:  # an event alone, such as an exit code, is the same for any two
-            return namespace_of(workload), root.message, root.facts.quotes, root.mend
+            return namespace_of(workload), root.message, root.facts.quotes, root.fix
         return workload
     if root.was_measured and root.severity.is_error and not edit.target:
-        return root.mend
+        return root.fix
     return None

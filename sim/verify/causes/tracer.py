@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from sim.result import Result
 from sim.verdict import Status
 from sim.verify.causes.edits import Edit, Servers, edit_of
-from sim.verify.causes.links import LINKS, Link
+from sim.verify.causes.links import LINKS, CausalLink
 
 _Causes = Mapping[str, Sequence[Result]]
 """A link's possible causes, by the things that they are about."""
@@ -23,7 +23,7 @@ class Tracer:
     def __init__(self, results: Iterable[Result], servers: Servers, live_unit: str = "") -> None:
         self._servers = servers
         self._live_unit = live_unit
-        self._links_by_effect: dict[str, list[tuple[Link, _Causes]]] = defaultdict(list)
+        self._links_by_effect: dict[str, list[tuple[CausalLink, _Causes]]] = defaultdict(list)
         failures_by_rule: dict[str, list[Result]] = defaultdict(list)
         for result in results:
             if result.status is Status.FAIL:
@@ -63,7 +63,7 @@ class Tracer:
         return set(result.units or (self._live_unit,))
 
 
-def _possible_causes(link: Link, failures_by_rule: Mapping[str, Sequence[Result]]) -> _Causes:
+def _possible_causes(link: CausalLink, failures_by_rule: Mapping[str, Sequence[Result]]) -> _Causes:
     about = link.cause_about or link.about
     causes: dict[str, list[Result]] = defaultdict(list)
     for rule in link.causes.split():

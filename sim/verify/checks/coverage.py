@@ -161,4 +161,4 @@ def _options_for_images(observations: Sequence[Observation]) -> dict[str, tuple[
 
 def no_evidence_result(step: Step, why: str) -> Result:
     fix = "--all lists what was not checked. To replace a stand-in: --pull, --build or --image."
-    return no_evidence(step).unknown("", f"Nothing was verified: {why}.", origin=Origin.SIM, mend=fix)
+    return no_evidence(step).unknown("", f"Nothing was verified: {why}.", origin=Origin.SIM, fix=fix)

@@ -25,7 +25,7 @@ NOT_VERIFIED = Rule(
     finds="A source, workload, journey or objective has no evidence, and no option of yours leaves it out. "
     "The result is UNKNOWN. In sim-accepted.yaml, this rule accepts every UNKNOWN of its `subject`, and no failure.",
     reason="A PASS would let something into production that nothing has tested.",
-    mend="Use the option that the result names, or accept it with the lines that the report prints.",
+    fix="Use the option that the result names, or accept it with the lines that the report prints.",
     can_fail=False,
 )
 _OF_A_START = frozenset({NOT_STARTED.name, NOT_APPLIED.name, NO_IMAGE.name})
@@ -177,7 +177,7 @@ class _Closing:
             return
         if unknown:
             first = self._results[unknown[0]]
-            self._results[unknown[0]] = replace(first, not_checked=None, mend=first.mend or asked.fix)
+            self._results[unknown[0]] = replace(first, not_checked=None, fix=first.fix or asked.fix)
         elif not self._is_cut_short:  # that is the reason then, and has its result
             self._results.append(self._not_verified(asked))
             self._steps.append(asked.step)
@@ -193,7 +193,7 @@ class _Closing:
             why, fix = "No drill has hit it.", "Drill it alone, with --workload."
         rule = replace(NOT_VERIFIED, step=asked.step)
         subject = "" if asked.place.file and asked.kind is EntryKind.SOURCE else asked.name  # its place names it
-        return rule.unknown(subject, why, place=asked.place, mend=fix, origin=Origin.SIM, entry=asked.name)
+        return rule.unknown(subject, why, place=asked.place, fix=fix, origin=Origin.SIM, entry=asked.name)
 
     def count_what_nothing_explains(self) -> None:
         """A check may point to another result only if there is one."""

@@ -32,7 +32,7 @@ SLOW_SERVER = Rule(
     "it fails only if more than 1 % of writes fail. A restart under the load is an error.",
     reason="CPU throttling or a tight memory limit on a database or broker slows down every request that depends on "
     "it.",
-    mend="Raise resources.limits: cpu if it is slow, memory if it was restarted.",
+    fix="Raise resources.limits: cpu if it is slow, memory if it was restarted.",
 )
 SLOW_SERVICE = Rule(
     "service-too-slow",
@@ -43,7 +43,7 @@ SLOW_SERVICE = Rule(
     finds="A Service or a journey misses its objective for p99 latency or errors, or its workers fall behind at that "
     "rate. Without an objective, `--url` fails at a p99 above 1 s, or if more than 1 % of requests fail.",
     reason="At that request rate, users of the production Service would see the same delays and errors.",
-    mend="Resolve the quoted errors, if any. For latency, raise resources.limits.cpu or add replicas.",
+    fix="Resolve the quoted errors, if any. For latency, raise resources.limits.cpu or add replicas.",
 )
 _DEFAULT_THRESHOLD = Objective(GOOD_WITHIN_S * 1000)
 """Without an objective, what misses this fails. What meets it has not passed: it is a measurement."""
@@ -112,7 +112,7 @@ def _judge_server(rate: Rate, alike: Sequence[str], subjects: Subjects) -> Resul
     evidence = [how, *setup, *_earlier_attempts(burst, noun)]
     if not burst.acknowledged or is_too_slow(burst):
         return _Measurement(SLOW_SERVER, subject, burst, noun).too_slow(evidence, details)
-    details["mend"] = _NO_OBJECTIVE % subjects.name(subject)
+    details["fix"] = _NO_OBJECTIVE % subjects.name(subject)
     message = f"No objective; in a burst: {_describe_load(burst, noun)}."
     return SLOW_SERVER.unknown(subject, message, *evidence, **details | not_checked(NotChecked.NO_OBJECTIVE))
 
@@ -126,16 +126,16 @@ def _judge_service(http_load: HttpLoad, subjects: Subjects) -> Result:
     subject, load = http_load.target, http_load.load
     details: Details = {"place": subjects.place(subject), "facts": Facts(measured=(subject,))}
     if http_load.stand_in:
-        details["mend"] = FOR_A_STAND_IN
+        details["fix"] = FOR_A_STAND_IN
         return SLOW_SERVICE.unknown(subject, "No load was sent: a stand-in runs behind it.", **details)
     if load is None:
         return SLOW_SERVICE.unknown(subject, "The load test did not run.", http_load.message, **details)
     details |= {"origin": Origin.IMAGES, "numbers": _numbers(load)}
     if is_too_slow(load) and _cannot_add_replicas(subject, subjects):
-        details["mend"] = _WITHOUT_MORE_PODS
+        details["fix"] = _WITHOUT_MORE_PODS
     if load.objective or is_too_slow(load):
         return _Measurement(SLOW_SERVICE, subject, load, "answers").judge_against_objective([load.how], details)
-    details["mend"] = _NO_OBJECTIVE % subjects.name(subject)
+    details["fix"] = _NO_OBJECTIVE % subjects.name(subject)
     message = f"No objective; measured: {_describe_load(load, 'answers')}."
     evidence = [load.how, *_earlier_attempts(load, "answers")]
     return SLOW_SERVICE.unknown(subject, message, *evidence, **details | not_checked(NotChecked.NO_OBJECTIVE))
@@ -168,7 +168,7 @@ class _Measurement:
         # Locust's users set their own pace.
         offered_per_s = load.acknowledged_per_s if load.offered_per_s is None else load.offered_per_s
         if offered_per_s < (objective.rate_per_s or 0):
-            details = details | {"mend": "Send more load, with --workers or in the Locust file."}
+            details = details | {"fix": "Send more load, with --workers or in the Locust file."}
             message = f"{figures}, but its objective is for {objective.rate_per_s:g} a second."
             return self.rule.unknown(self.subject, message, *evidence, **details)
         return self.rule.passed(self.subject, f"{figures}.", *evidence, **details)

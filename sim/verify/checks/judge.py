@@ -90,7 +90,7 @@ DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Res
 
 
 @dataclass(frozen=True, slots=True)
-class Evidence:
+class VerifyEvidence:
     observations: Sequence[Observation]
     inventory: Inventory
     topology: Topology | None
@@ -98,7 +98,9 @@ class Evidence:
     """What further copies have recorded apart from their drills. Only the account of symptoms reads it."""
 
     @classmethod
-    def from_history(cls, history: Iterable[Observation], inventory: Inventory, topology: Topology | None) -> Evidence:
+    def from_history(
+        cls, history: Iterable[Observation], inventory: Inventory, topology: Topology | None
+    ) -> VerifyEvidence:
         joined, aside = join_copies(tuple(history))
         return cls(joined, inventory, topology, aside)
 
@@ -114,7 +116,7 @@ class Evidence:
         return [observation for observation in self.observations if observation.scenario == part]
 
 
-def judge_step(step: Step, steps: Sequence[Step], evidence: Evidence, *, finished: bool) -> list[Result]:
+def judge_step(step: Step, steps: Sequence[Step], evidence: VerifyEvidence, *, finished: bool) -> list[Result]:
     """The results of one of the run's ``steps``.
 
     A step that has not ``finished`` already has an UNKNOWN that says so, and gets no second one without a subject.
@@ -132,7 +134,9 @@ def judge_step(step: Step, steps: Sequence[Step], evidence: Evidence, *, finishe
     return results
 
 
-def _general_results(step: Step, steps: Sequence[Step], evidence: Evidence, own: Sequence[Result]) -> list[Result]:
+def _general_results(
+    step: Step, steps: Sequence[Step], evidence: VerifyEvidence, own: Sequence[Result]
+) -> list[Result]:
     """The results of the routes and the symptoms, if this step reports them. No step of an earlier release does."""
     routes = only(evidence.of(step), ops.ROUTE_CHECKED)
     watched = {end.part: end.step for end in WatchEnded.all_in(evidence.observations)}
@@ -155,7 +159,7 @@ def _general_results(step: Step, steps: Sequence[Step], evidence: Evidence, own:
     return results
 
 
-def _own_results(step: Step, steps: Sequence[Step], evidence: Evidence, *, finished: bool) -> list[Result]:
+def _own_results(step: Step, steps: Sequence[Step], evidence: VerifyEvidence, *, finished: bool) -> list[Result]:
     if step not in LIVE_STEPS or not (finished or _has_begun(step, evidence)):
         return []
     skipped = [
@@ -172,22 +176,22 @@ def _own_results(step: Step, steps: Sequence[Step], evidence: Evidence, *, finis
     return results
 
 
-def _has_begun(step: Step, evidence: Evidence) -> bool:
+def _has_begun(step: Step, evidence: VerifyEvidence) -> bool:
     if step is Step.SURVIVES and only(evidence.observations, ops.UPGRADE_BEGAN):
         return True
     return bool(evidence.of(step))
 
 
-def _step_and_cluster_observations(step: Step, evidence: Evidence) -> list[Observation]:
+def _step_and_cluster_observations(step: Step, evidence: VerifyEvidence) -> list[Observation]:
     """The step's observations, and the one that says whose cluster it is."""
     return [*only(evidence.of(Step.STARTS), ops.CLUSTER), *evidence.of(step)]
 
 
-def _judge_starts(evidence: Evidence) -> Iterator[Result]:
+def _judge_starts(evidence: VerifyEvidence) -> Iterator[Result]:
     return judge_starts(evidence.of(Step.STARTS), evidence.inventory)
 
 
-def _judge_isolation(evidence: Evidence) -> Iterator[Result]:
+def _judge_isolation(evidence: VerifyEvidence) -> Iterator[Result]:
     inventory, topology = evidence.inventory, evidence.topology
     observations = _step_and_cluster_observations(Step.ISOLATED, evidence)
     yield from judge_buckets([*evidence.of(Step.STARTS), *observations], inventory, topology)
@@ -196,7 +200,7 @@ def _judge_isolation(evidence: Evidence) -> Iterator[Result]:
         yield from judge_needs(observations, inventory)
 
 
-def _judge_drills(evidence: Evidence) -> Iterator[Result]:
+def _judge_drills(evidence: VerifyEvidence) -> Iterator[Result]:
     started = [observation for observation in evidence.of(Step.STARTS) if observation.op in {ops.CLUSTER, ops.START}]
     drilled = all_attempt_observations(evidence.observations)
     upgraded = [observation for observation in evidence.observations if observation.scenario == ops.UPGRADE]
@@ -230,7 +234,7 @@ def _run_drill_checks(drilled: Sequence[Observation], inventory: Inventory) -> I
         yield from check(drilled, inventory)
 
 
-def _judge_load(evidence: Evidence) -> Iterator[Result]:
+def _judge_load(evidence: VerifyEvidence) -> Iterator[Result]:
     observations = _step_and_cluster_observations(Step.FAST, evidence)
     rates_were_left_out = is_shared(observations) or only(observations, ops.LEFT_OUT)
     if only(observations, ops.HTTP_LOAD) or not rates_were_left_out:
@@ -248,7 +252,7 @@ _JUDGES = {
 }
 
 
-def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: Evidence, results: Sequence[Result]) -> str:
+def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: VerifyEvidence, results: Sequence[Result]) -> str:
     """Why the step has shown nothing; empty if it has, or had nothing to try."""
     if coverage := coverage_of(evidence.observations, evidence.inventory):
         if step in _steps_that_need_programs(steps) and not coverage.own_programs:
@@ -257,20 +261,20 @@ def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: Evidence, resu
             return "none of your applications started with what sim has guessed"
         if step is Step.SURVIVES and not coverage.disrupted and not _needs_no_drill(evidence):
             return "none of your applications was disrupted"
-    is_owed = any(omission.owed for omission in LeftOut.all_in(evidence.of(step)))
-    if is_owed and all(result.status is Status.UNKNOWN for result in results):
+    needs_evidence = any(omission.owed for omission in LeftOut.all_in(evidence.of(step)))
+    if needs_evidence and all(result.status is Status.UNKNOWN for result in results):
         return "all of its checks were skipped"
     return ""
 
 
-def _needs_no_drill(evidence: Evidence) -> bool:
+def _needs_no_drill(evidence: VerifyEvidence) -> bool:
     """Whether other shards have them, or the user wants none."""
     return any(
         plan.only_journeys or plan.drills != plan.of_this_shard for plan in DrillsPlanned.all_in(evidence.observations)
     )
 
 
-def _have_all_failed_on_guesses(evidence: Evidence) -> bool:
+def _have_all_failed_on_guesses(evidence: VerifyEvidence) -> bool:
     starts = Start.all_in(evidence.observations)
     has_one_started = any(start.is_application and start.is_ok for start in starts)
     return not has_one_started and bool(failed_on_guesses(starts, evidence.inventory))

@@ -15,7 +15,7 @@ def left_out_rule(step: Step) -> Rule:
         finds="With `--context`, a check or a drill was skipped: a permission or a label is missing, it needs sim's "
         "own nodes, or it could destroy data. It is reported as not checked, or as UNKNOWN if that was not intended.",
         reason="The verdict does not cover what was skipped, so a defect there goes unnoticed.",
-        mend="Grant the Role from --print-role and label the namespace sim.local/drills=allowed, or run without "
+        fix="Grant the Role from --print-role and label the namespace sim.local/drills=allowed, or run without "
         "--context on sim's own cluster.",
         can_fail=False,
     )

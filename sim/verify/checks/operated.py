@@ -24,7 +24,7 @@ def with_operators_advice(results: Iterable[Result], inventory: Inventory) -> It
     created = {str(workload.id): workload for workload in inventory.workloads if workload.created_for}
     for result in results:
         workload = created.get(result.subject) if result.status is Status.FAIL else None
-        yield replace(result, mend=_advice(result, workload)) if workload else result
+        yield replace(result, fix=_advice(result, workload)) if workload else result
 
 
 def _advice(result: Result, workload: Workload) -> str:
@@ -35,4 +35,4 @@ def _advice(result: Result, workload: Workload) -> str:
             own = operator.single_pod_fix
         elif rule in _OF_A_FAILOVER and workload.replicas > 1 and result.facts.problem is None:
             own = operator.replication_fix
-    return own or f"{result.mend} An operator creates its pods, so make the change in {workload.created_for}."
+    return own or f"{result.fix} An operator creates its pods, so make the change in {workload.created_for}."

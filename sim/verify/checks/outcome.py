@@ -98,7 +98,7 @@ def no_evidence(step: Step) -> Rule:
         finds="The step had something to test and tested none of it: no workload was found, only stand-ins ran, none "
         "of your applications was disrupted, or everything was skipped. The result is UNKNOWN, with exit code 3.",
         reason="A PASS would let a change into production that nothing has tested.",
-        mend="Run your own images with --pull, --build or --image, and check that PATH contains the workloads.",
+        fix="Run your own images with --pull, --build or --image, and check that PATH contains the workloads.",
         can_fail=False,
     )
 

@@ -9,7 +9,7 @@ from sim.manifests.discover.supplied import is_supplied
 from sim.result import Result, Step
 from sim.support.object_id import ObjectId
 from sim.verdict import Status
-from sim.verify.checks.judge import LIVE_STEPS, Evidence
+from sim.verify.checks.judge import LIVE_STEPS, VerifyEvidence
 from sim.verify.checks.predicted.upgrade import PREFIX as OF_AN_UPGRADE
 from sim.verify.checks.survives import cron_jobs
 from sim.verify.checks.survives.attempts import last_attempts
@@ -52,7 +52,7 @@ class Repeat:
     workloads: tuple[str, ...] = ()
 
 
-def repeats_in(evidence: Evidence, results: Iterable[Result]) -> tuple[Repeat, ...]:
+def repeats_in(evidence: VerifyEvidence, results: Iterable[Result]) -> tuple[Repeat, ...]:
     """A repeat for each failure of a live step."""
     finder = _RepeatFinder(evidence)
     failures = (result for result in results if result.status is Status.FAIL and result.rule.step in LIVE_STEPS)
@@ -60,7 +60,7 @@ def repeats_in(evidence: Evidence, results: Iterable[Result]) -> tuple[Repeat, .
 
 
 class _RepeatFinder:
-    def __init__(self, evidence: Evidence) -> None:
+    def __init__(self, evidence: VerifyEvidence) -> None:
         inventory = evidence.inventory
         turns = TurnEnd.all_in(last_attempts(evidence.observations))
         self._turns = [turn for turn in turns if turn.option is not None]
@@ -82,7 +82,7 @@ class _RepeatFinder:
         turns = [turn for turn in self._turns if not concerned.isdisjoint(turn.hit)]
         if result.rule.step is not Step.SURVIVES or not turns:
             return Repeat(result.key, result.rule.step)
-        turn = _most_telling(result, turns, workloads)
+        turn = _most_significant(result, turns, workloads)
         hit = [workload for workload in turn.hit if workload in concerned]
         if any(map(is_supplied, hit)):  # such a server is drilled with the workloads that need it
             hit = [
@@ -95,7 +95,7 @@ class _RepeatFinder:
         return Repeat(result.key, Step.SURVIVES, drill=drill or "", workloads=names)
 
 
-def _most_telling(result: Result, turns: Sequence[TurnEnd], workloads: set[str]) -> TurnEnd:
+def _most_significant(result: Result, turns: Sequence[TurnEnd], workloads: set[str]) -> TurnEnd:
     """The turn that has shown the result of these workloads, or else the one that is most likely to."""
     usual = DRILLS_OF.get(result.rule.name, ())
 

@@ -16,7 +16,7 @@ from sim.servers.discovered.container import Container
 from sim.support.object_id import ObjectId
 from sim.support.wording import listed
 from sim.verdict import Fidelity
-from sim.verify.checks.telling_lines import telling_lines
+from sim.verify.checks.log_excerpts import significant_lines
 from sim.verify.events.common import NotReady
 from sim.verify.events.drills import DrillSubject
 from sim.verify.events.start import ClusterUsed
@@ -26,7 +26,7 @@ FOR_A_STAND_IN = "Run its real image: --pull, --build, or --image NAME=REFERENCE
 ONLY_A_STAND_IN: Details = {
     "origin": Origin.STAND_IN,
     "not_checked": NotChecked.REPORTED_ELSEWHERE,
-    "mend": FOR_A_STAND_IN,
+    "fix": FOR_A_STAND_IN,
 }
 """For an UNKNOWN that only the real image would decide. The workload's entry counts for the verdict, once."""
 
@@ -100,11 +100,11 @@ def log_lines(log: str) -> list[str]:
 
 def last_error_line(log: str) -> list[str]:
     """The evidence in the log of a program that is still running: its last error, or else its last line."""
-    return [f"log: {line.strip()}" for line in telling_lines(log, 1)]
+    return [f"log: {line.strip()}" for line in significant_lines(log, 1)]
 
 
 def end_of_log(log: str) -> tuple[str, ...]:
-    return tuple(line.strip() for line in telling_lines(log, _QUOTED_LINES))
+    return tuple(line.strip() for line in significant_lines(log, _QUOTED_LINES))
 
 
 def not_ready_evidence(cause: NotReady) -> tuple[str, ...]:

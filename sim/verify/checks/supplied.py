@@ -66,7 +66,7 @@ def _of_supplied_server(result: Result, observations: Sequence[Observation], inv
         yield result
     elif result.status is not Status.PASS and not result.not_checked and name not in _OF_SIMS_SETUP:
         message = f"sim has supplied this server, so this is no finding about your manifests: {result.message}"
-        yield replace(result, status=Status.UNKNOWN, message=message, origin=Origin.SIM, mend=_CHECK_THE_SETTINGS)
+        yield replace(result, status=Status.UNKNOWN, message=message, origin=Origin.SIM, fix=_CHECK_THE_SETTINGS)
 
 
 def _is_a_drill_left_out(result: Result) -> bool:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 
 from sim.history import ATTEMPT_MARK, Observation
 from sim.result import Result, Step
-from sim.verify.checks.judge import Evidence, judge_step
+from sim.verify.checks.judge import VerifyEvidence, judge_step
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.survives.attempts import belongs_to, last_finished, without_attempts
 from sim.verify.checks.survives.journeys.rules import NOT_TESTED
@@ -26,7 +26,7 @@ class Unconfirmed:
     result: Result
 
 
-def unconfirmed_turns(evidence: Evidence, drill_group: int) -> Iterator[Unconfirmed]:
+def unconfirmed_turns(evidence: VerifyEvidence, drill_group: int) -> Iterator[Unconfirmed]:
     """Yields the group's turns that have left a result open which no other turn has decided."""
 
     def open_results(observations: Sequence[Observation]) -> dict[tuple[str, str, str], Result]:

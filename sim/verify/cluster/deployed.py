@@ -28,11 +28,11 @@ from sim.support.waiting_text import waiting_text
 from sim.verdict import Fidelity, furthest
 from sim.verify.checks.doubts.failure import NETWORK_ERROR, NOT_PULLED
 from sim.verify.checks.doubts.on_foreign_nodes import doubt_about_api_server, doubt_about_scheduling
+from sim.verify.checks.log_excerpts import error_lines, significant_lines
 from sim.verify.checks.repeats import shortest_name
-from sim.verify.checks.telling_lines import error_lines, telling_lines
 from sim.verify.cluster.existing_workloads import has_unread_secrets
 from sim.verify.cluster.mesh import mesh_of
-from sim.verify.cluster.not_ready import UNSCHEDULABLE, Cause, cause_of
+from sim.verify.cluster.not_ready import UNSCHEDULABLE, NotReadyCause, cause_of
 from sim.verify.cluster.probe_hosts import ProbeHosts
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.replication import Replication
@@ -41,7 +41,7 @@ from sim.verify.cluster.shortened_delay import Delay
 from sim.verify.cluster.symptoms.owners import Owners
 from sim.verify.cluster.symptoms.sightings import Sighting
 from sim.verify.cluster.symptoms.watch import SymptomWatch
-from sim.verify.cluster.view import View
+from sim.verify.cluster.view import WorkloadView
 from sim.verify.cluster.wait_timer import ADDING_A_NODE, WaitTimer, allowed_wait_s
 from sim.verify.events.common import NotReady
 from sim.verify.stopwatch import Stopwatch
@@ -69,7 +69,7 @@ class Deployed:
 
     cluster: DrilledCluster
     relay: Relay
-    view: View
+    view: WorkloadView
     recorder: Recorder
     inventory: Inventory
     provided: Mapping[ObjectId, Mapping[str, Provided | None]]
@@ -184,7 +184,7 @@ class Deployed:
             return ""
         return next(filter(None, map(mesh_of, self.view.pods(workload))), "")
 
-    def cause(self, workload: Workload) -> Cause:
+    def cause(self, workload: Workload) -> NotReadyCause:
         """Why it is not ready, with a doubt where that may be the cluster's fault."""
         view, capabilities = self.view, self.cluster.capabilities
         pods = view.pods(workload)
@@ -204,10 +204,10 @@ class Deployed:
         is_coming = any(view.is_getting_a_node(pod) for pod in pods if name_of(pod) == cause.pod)
         return replace(cause, seen_at_s=0.0, doubt=ADDING_A_NODE if is_coming else cause.doubt)
 
-    def message_of(self, workload: Workload, cause: Cause) -> str:
+    def message_of(self, workload: Workload, cause: NotReadyCause) -> str:
         return self.quotable_message(self.view.pods(workload), cause)
 
-    def quotable_message(self, pods: Sequence[Object], cause: Cause) -> str:
+    def quotable_message(self, pods: Sequence[Object], cause: NotReadyCause) -> str:
         """The cause's message, without what the pods' programs wrote unless that can be redacted."""
         message = cause.message
         if not self._may_quote(pods):
@@ -215,7 +215,7 @@ class Deployed:
                 message = message.replace(text, WITHHELD)
         return message
 
-    def describe_failure(self, workload: Workload, cause: Cause) -> NotReady:
+    def describe_failure(self, workload: Workload, cause: NotReadyCause) -> NotReady:
         """A cause as the history has it, with its container's log."""
         lines = self.log_lines(workload, cause.pod, cause.container, previous=cause.previous)
         waited_s = self.recorder.clock.now_s() - self._waiting_since_s
@@ -226,7 +226,7 @@ class Deployed:
             definite=cause.seen_at_s > 0,
             doubt=cause.doubt,
             uncreated=self.view.uncreated(workload),
-            log=_telling_part(lines),
+            log=_significant_part(lines),
             evidence=next(filter(NETWORK_ERROR.search, reversed(lines)), ""),
             contention=self.contention(self._waiting_since_s) if cause.may_be_a_time_out else (),
             lost_s=self.lost_s(self._waiting_since_s),
@@ -253,14 +253,14 @@ class Deployed:
         if not self._may_quote([sighting.pod]):
             return WITHHELD
         with suppress(SimError):
-            return _telling_part(
+            return _significant_part(
                 self._read_log(sighting.lineage.namespace, cause.pod, cause.container, previous=cause.previous)
             )
         return ""
 
     def log(self, workload: Workload, pod: str, container: str, *, previous: bool = False) -> str:
         """The telling lines of that run of the container, or else of the other."""
-        return _telling_part(self.log_lines(workload, pod, container, previous=previous))
+        return _significant_part(self.log_lines(workload, pod, container, previous=previous))
 
     def log_with_error(self, workload: Workload, pods: Sequence[str] = ()) -> str:
         """The first log with an error among the containers of these pods, or of all; or else the first."""
@@ -304,8 +304,8 @@ class Deployed:
         check: Callable[[], None] = lambda: None,
         *,
         goal: str = "to be ready",
-        has_failed: Callable[[Workload, Cause, WaitTimer], bool] = lambda _workload, _cause, _timer: False,
-    ) -> dict[ObjectId, Cause]:
+        has_failed: Callable[[Workload, NotReadyCause, WaitTimer], bool] = lambda _workload, _cause, _timer: False,
+    ) -> dict[ObjectId, NotReadyCause]:
         """Waits until each has arrived, or waiting is of no use. Returns the causes of the others.
 
         The progress line is "``doing``: waiting for NAMES ``goal``". ``check`` is called in every round.
@@ -359,11 +359,11 @@ class Deployed:
         return min(max(crowding, 1 / max(own_share, 1 / _MAX_PATIENCE_FACTOR)), _MAX_PATIENCE_FACTOR)
 
 
-def _telling_part(lines: Sequence[str]) -> str:
-    return "\n".join(telling_lines("\n".join(lines), _LOG_LINES))
+def _significant_part(lines: Sequence[str]) -> str:
+    return "\n".join(significant_lines("\n".join(lines), _LOG_LINES))
 
 
-def _may_be_the_cluster(workload: Workload, cause: Cause) -> str:
+def _may_be_the_cluster(workload: Workload, cause: NotReadyCause) -> str:
     if cause.container == egress.CHECK:
         return "sim's init container had not yet seen its egress blocked"
     return doubt_about_scheduling(workload, cause.reason, cause.message)

@@ -12,13 +12,13 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.read.autoscalers import AUTOSCALERS
 from sim.support.object_id import ObjectId
 from sim.verify.cluster.pod_sources import source_references
-from sim.verify.cluster.view import View
+from sim.verify.cluster.view import WorkloadView
 
 _INJECTORS = ("vault.hashicorp.com/", "vault.security.banzaicloud.io/", "openbao.org/")
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class FoundWorkloads:
     """The manifests' workloads in the cluster.
 
     ``inventory`` has them with the specs that the cluster has. ``absent``: those that it does not have.
@@ -29,7 +29,9 @@ class Found:
     absent: tuple[ObjectId, ...]
 
 
-def find_workloads(inventory: Inventory, view: View, namespaces: Collection[str], note: Callable[[str], None]) -> Found:
+def find_workloads(
+    inventory: Inventory, view: WorkloadView, namespaces: Collection[str], note: Callable[[str], None]
+) -> FoundWorkloads:
     """Looks the workloads up in the cluster, and notes those that run other images there.
 
     Jobs are left out: one that has finished may have been cleaned up.
@@ -48,10 +50,12 @@ def find_workloads(inventory: Inventory, view: View, namespaces: Collection[str]
         live_images = _images(running[workload.id])
         if live_images != _images(workload):
             note(f"{workload.name} runs {', '.join(live_images)} in this cluster, and the manifests say otherwise")
-    return Found(inventory=as_they_run, present=tuple(workload.id for workload in present), absent=tuple(absent))
+    return FoundWorkloads(
+        inventory=as_they_run, present=tuple(workload.id for workload in present), absent=tuple(absent)
+    )
 
 
-def _with_live_specs(inventory: Inventory, view: View, workloads: Collection[Workload]) -> Inventory:
+def _with_live_specs(inventory: Inventory, view: WorkloadView, workloads: Collection[Workload]) -> Inventory:
     """The inventory with the cluster's specs, and without HPAs: the replicas that count are those they have set."""
     objects = {object_id: body for object_id, body in inventory.objects.items() if object_id.kind not in AUTOSCALERS}
     for workload in workloads:

@@ -25,7 +25,7 @@ BY_HAND = {"cronjob.kubernetes.io/instantiate": "manual"}
 
 
 @dataclass(frozen=True, slots=True)
-class Cause:
+class NotReadyCause:
     """Why a workload is not ready.
 
     ``reason`` is Kubernetes' word for it. ``previous``: the log to read is that of the container's last run.
@@ -56,13 +56,13 @@ class Cause:
     def may_be_a_time_out(self) -> bool:
         return not self.is_rejected and (not self.seen_at_s or self.reason == "Unhealthy")
 
-    def confirmed(self) -> Cause:
+    def confirmed(self) -> NotReadyCause:
         """A crash is no time-out, however busy the machine is."""
         is_crash = self.reason in {"CrashLoopBackOff", "OOMKilled"}
         return replace(self, seen_at_s=self.seen_at_s or time.time()) if is_crash else self
 
 
-def cause_of(controller: Object, pods: Sequence[Object], warnings: Sequence[Object]) -> Cause:
+def cause_of(controller: Object, pods: Sequence[Object], warnings: Sequence[Object]) -> NotReadyCause:
     """The most definite cause. ``controller`` may be empty; ``warnings`` are events, the latest first."""
     unready = [pod for pod in pods if not is_ready(pod) and not is_ending(pod)]
     causes = [cause for pod in unready for cause in _pod_causes(pod, _events_about(pod, warnings))]
@@ -72,15 +72,15 @@ def cause_of(controller: Object, pods: Sequence[Object], warnings: Sequence[Obje
         causes += _creation_failures(controller, warnings)
     ending = [name_of(pod) for pod in pods if is_ending(pod)]
     if ending:  # its successor may be waiting for its volume or its place
-        return Cause("Terminating", f"{', '.join(ending)} has not ended yet")
-    return max(causes, key=lambda cause: cause.seen_at_s, default=Cause("NoPod", "no pod was created"))
+        return NotReadyCause("Terminating", f"{', '.join(ending)} has not ended yet")
+    return max(causes, key=lambda cause: cause.seen_at_s, default=NotReadyCause("NoPod", "no pod was created"))
 
 
-def _controller_failure(controller: Object, pod_causes: Sequence[Cause]) -> Cause | None:
+def _controller_failure(controller: Object, pod_causes: Sequence[NotReadyCause]) -> NotReadyCause | None:
     """The failure that the controller's conditions report, joined with the first cause in a container."""
     for condition in controller.get("status", {}).get("conditions", ()):
         if condition["type"] in {"ReplicaFailure", "Failed"} and condition["status"] == "True":
-            crashed = next((cause for cause in pod_causes if cause.container), Cause("", ""))
+            crashed = next((cause for cause in pod_causes if cause.container), NotReadyCause("", ""))
             message = _joined(condition.get("message"), crashed.message)
             # Any other Job keeps its own reason, which is part of a key that users may have accepted.
             is_of_a_cron_job = BY_HAND.items() <= (controller.get("metadata", {}).get("annotations") or {}).items()
@@ -89,9 +89,9 @@ def _controller_failure(controller: Object, pod_causes: Sequence[Cause]) -> Caus
     return None
 
 
-def _creation_failures(controller: Object, warnings: Sequence[Object]) -> list[Cause]:
+def _creation_failures(controller: Object, warnings: Sequence[Object]) -> list[NotReadyCause]:
     return [
-        Cause("FailedCreate", event["message"], seen_at_s=math.inf)
+        NotReadyCause("FailedCreate", event["message"], seen_at_s=math.inf)
         for event in _events_about(controller, warnings)
         if event["reason"] == "FailedCreate"
     ]
@@ -109,37 +109,37 @@ def _events_about(subject: Object, events: Sequence[Object]) -> list[Object]:
     return [event for event in events if event["involvedObject"].get("uid") == uid_of(subject)]
 
 
-def _pod_causes(pod: Object, warnings: Sequence[Object]) -> Iterator[Cause]:
+def _pod_causes(pod: Object, warnings: Sequence[Object]) -> Iterator[NotReadyCause]:
     status, name = pod["status"], name_of(pod)
     if why := why_unschedulable(pod):
-        yield Cause(UNSCHEDULABLE, why, seen_at_s=math.inf, pod=name)
+        yield NotReadyCause(UNSCHEDULABLE, why, seen_at_s=math.inf, pod=name)
     if not status.get("podIP"):  # a pod gets its address once it has its volumes
         for event in warnings:
             if event["reason"] not in _VOLUME_FAILURES:
                 continue
             # A CSI driver without an attach step reports that while it mounts.
             reason = "FailedAttachVolume" if "Multi-Attach" in event["message"] else event["reason"]
-            yield Cause(reason, event["message"], seen_at_s=math.inf, pod=name)
+            yield NotReadyCause(reason, event["message"], seen_at_s=math.inf, pod=name)
     probe = next((event["message"] for event in warnings if event["reason"] == "Unhealthy"), "")
     for container in container_statuses(pod).values():
         if not container["ready"]:
             yield from _container_causes(name, container, probe, has_failed=status.get("phase") == "Failed")
-    yield Cause("NotReady", f"the pod is {status.get('phase', 'Pending')}", pod=name)
+    yield NotReadyCause("NotReady", f"the pod is {status.get('phase', 'Pending')}", pod=name)
 
 
-def _container_causes(pod: str, container: Object, probe: str, *, has_failed: bool) -> Iterator[Cause]:
+def _container_causes(pod: str, container: Object, probe: str, *, has_failed: bool) -> Iterator[NotReadyCause]:
     """The causes in a container's status. ``probe`` is the message of the pod's latest failed probe."""
     state, name = container["state"], container["name"]
     waiting = state.get("waiting", {})
     if waiting.get("reason") in _WAITING_FOR_GOOD:
-        yield Cause(waiting["reason"], waiting.get("message", ""), seen_at_s=math.inf, pod=pod, container=name)
+        yield NotReadyCause(waiting["reason"], waiting.get("message", ""), seen_at_s=math.inf, pod=pod, container=name)
     ended = state.get("terminated") or container.get("lastState", {}).get("terminated")
     if ended and _is_a_crash(container, ended, probe):
         yield _crash_cause(pod, container, ended, probe, has_failed=has_failed)
     elif "running" in state and probe:
         yield failed_probe(pod, name, probe)
     elif "running" in state:
-        yield Cause("NotReady", f"container {name} is not ready", pod=pod, container=name)
+        yield NotReadyCause("NotReady", f"container {name} is not ready", pod=pod, container=name)
 
 
 def _is_a_crash(container: Object, ended: Object, probe: str) -> bool:
@@ -153,7 +153,7 @@ def _is_a_crash(container: Object, ended: Object, probe: str) -> bool:
     return not has_completed
 
 
-def _crash_cause(pod: str, container: Object, ended: Object, probe: str, *, has_failed: bool) -> Cause:
+def _crash_cause(pod: str, container: Object, ended: Object, probe: str, *, has_failed: bool) -> NotReadyCause:
     name, restarts = container["name"], container["restartCount"]
     how = f"container {name} ended with exit code {ended['exitCode']}, restarts: {restarts}"
     is_definite = restarts >= _CRASH_LOOP_RESTARTS or has_failed
@@ -162,7 +162,7 @@ def _crash_cause(pod: str, container: Object, ended: Object, probe: str, *, has_
     began_at = ended.get("finishedAt" if ended.get("reason") == "StartError" else "startedAt")
     if is_definite and began_at:
         began_s = datetime.fromisoformat(began_at).timestamp()
-    return Cause(
+    return NotReadyCause(
         reason=_crash_reason(ended, probe),
         message=_joined(how, ended.get("message"), probe if _is_ended_by_probe(ended, probe) else ""),
         seen_at_s=began_s,
@@ -183,8 +183,8 @@ def _is_ended_by_probe(ended: Object, probe: str) -> bool:
     return probe.startswith(("Liveness", "Startup")) and ended["exitCode"] in STOPPED_BY_KUBELET
 
 
-def failed_probe(pod: str, container: str, message: str) -> Cause:
-    return Cause("Unhealthy", message, pod=pod, container=container, quoted=(_probe_output(message),))
+def failed_probe(pod: str, container: str, message: str) -> NotReadyCause:
+    return NotReadyCause("Unhealthy", message, pod=pod, container=container, quoted=(_probe_output(message),))
 
 
 def _probe_output(probe: str) -> str:

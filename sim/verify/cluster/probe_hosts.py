@@ -16,7 +16,7 @@ from sim.manifests.discover.connections.ingress_routes import public_hosts
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import ServicePort, Workload
 from sim.support.object_id import ObjectId
-from sim.verify.cluster.not_ready import Cause
+from sim.verify.cluster.not_ready import NotReadyCause
 from sim.verify.cluster.symptoms.sightings import container_spec, probe_in
 
 _RETRY_INTERVAL_S = 5.0
@@ -29,7 +29,7 @@ class ProbeHosts:
     _accepted: dict[ObjectId, str] = field(default_factory=dict)
     _tried_s: dict[ObjectId, float] = field(default_factory=dict)
 
-    def diagnosed(self, inventory: Inventory, workload: Workload, pod: Object, cause: Cause) -> Cause:
+    def diagnosed(self, inventory: Inventory, workload: Workload, pod: Object, cause: NotReadyCause) -> NotReadyCause:
         """Returns the cause, which is definite if the Host alone makes the difference."""
         is_due = self.clock.now_s() - self._tried_s.get(workload.id, -math.inf) > _RETRY_INTERVAL_S
         if is_due and not self._accepted.get(workload.id):
@@ -39,7 +39,7 @@ class ProbeHosts:
         host = self._accepted.get(workload.id)
         return replace(cause, seen_at_s=math.inf, accepted_host=host) if host else cause
 
-    def _find_host(self, inventory: Inventory, workload: Workload, pod: Object, cause: Cause) -> str:
+    def _find_host(self, inventory: Inventory, workload: Workload, pod: Object, cause: NotReadyCause) -> str:
         http_get = container_spec(pod, cause.container).get(probe_in(cause), {}).get("httpGet")
         address = pod["status"].get("podIP")
         if not address or not http_get or http_get.get("host") or http_get.get("scheme") == "HTTPS":

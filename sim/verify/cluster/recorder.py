@@ -8,8 +8,8 @@ from typing import Any
 from sim.clock import Clock
 from sim.history import TIME_DECIMALS, History, Observation, Outcome
 from sim.support.redaction import GATE
-from sim.verify.checks.telling_lines import shortened
-from sim.verify.events.event import COPY, DRILL_GROUP, FIRST_COPY, FREE_TEXT, Event, LaneId
+from sim.verify.checks.log_excerpts import shortened
+from sim.verify.events.event import COPY, DRILL_GROUP, FIRST_COPY, FREE_TEXT, Event, TrackId
 from sim.verify.events.start import LeftOut
 
 FAULT_BEGINS = "fault-begins"
@@ -31,8 +31,8 @@ class Recorder:
     copy: int = FIRST_COPY
 
     @property
-    def lane(self) -> LaneId:
-        return LaneId(self.copy, self.drill_group)
+    def track(self) -> TrackId:
+        return TrackId(self.copy, self.drill_group)
 
     def elapsed_s(self) -> float:
         """The present time, as the history has it."""
@@ -48,19 +48,20 @@ class Recorder:
     def record(self, event: Event, *, at_s: float | None = None, actor: str = "rig") -> None:
         """Appends the event. ``at_s``: the time of the clock at which it happened, if that is not now."""
         t_s = self._since_origin_s(self.clock.now_s() if at_s is None else at_s)
-        detail = self._with_lane(event.to_detail(_quoted))
+        detail = self._with_track(event.to_detail(_quoted))
         self.history.append(Observation(t_s, self.part, actor, event.op, event.target, event.outcome, detail))
 
     def announce(self, op: str, target: str) -> None:
         """Tells whoever looks on what is under way. The history gets it later, with its outcome."""
         self.history.scratch().append(Observation(self.elapsed_s(), self.part, "rig", op, target, Outcome.OK))
 
-    def leave_out(self, what: str, why: str, *, on_purpose: bool = True, owed: bool = False) -> None:
+    def leave_out(self, what: str, why: str, *, on_purpose: bool = True, needs_evidence: bool = False) -> None:
         """Records that something was not tried.
 
-        ``owed``: unless the step has other evidence, it is UNKNOWN. See :func:`.left_out.left_out` for the rest.
+        ``needs_evidence``: unless the step has other evidence, it is UNKNOWN. See :func:`.left_out.left_out` for the
+        rest.
         """
-        self.record(LeftOut(target="", outcome=outcome_of(on_purpose), what=what, why=why, owed=owed))
+        self.record(LeftOut(target="", outcome=outcome_of(on_purpose), what=what, why=why, owed=needs_evidence))
 
     def record_at(
         self, now_s: float, op: str, target: str, outcome: Outcome, *, actor: str = "rig", **detail: Any
@@ -69,12 +70,12 @@ class Recorder:
         for key in FREE_TEXT.intersection(detail):
             detail[key] = _quoted(detail[key])
         t_s = self._since_origin_s(now_s)
-        self.history.append(Observation(t_s, self.part, actor, op, target, outcome, self._with_lane(detail)))
+        self.history.append(Observation(t_s, self.part, actor, op, target, outcome, self._with_track(detail)))
 
     def _since_origin_s(self, at_s: float) -> float:
         return round(at_s - self.origin_s, TIME_DECIMALS)  # as in the file, so that sim judge gives the same figures
 
-    def _with_lane(self, detail: dict[str, Any]) -> dict[str, Any]:
+    def _with_track(self, detail: dict[str, Any]) -> dict[str, Any]:
         if self.copy != FIRST_COPY:
             detail = detail | {COPY: self.copy}
         return detail | {DRILL_GROUP: self.drill_group} if self.drill_group else detail

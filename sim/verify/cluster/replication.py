@@ -13,7 +13,7 @@ from sim.servers.discovered.login import Login
 from sim.servers.discovered.persistence import expecting_known_answers
 from sim.servers.endpoint import Endpoint
 from sim.support.object_id import ObjectId
-from sim.verify.cluster.view import Backend, View
+from sim.verify.cluster.view import ServiceBackend, WorkloadView
 
 Connect = Callable[[str, int], Endpoint]
 """From a pod's address and port."""
@@ -36,7 +36,7 @@ class Replication:
     ``queue_types``: for a broker, the type that sim's queues get in order to be like the user's.
     """
 
-    view: View
+    view: WorkloadView
     connect: Connect
     clock: Clock
     queue_types: dict[ObjectId, str] = field(default_factory=dict)
@@ -44,11 +44,11 @@ class Replication:
     _groups: dict[ObjectId, _Group] = field(default_factory=dict)
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
-    def ready(self, server: Server) -> list[Backend]:
+    def ready(self, server: Server) -> list[ServiceBackend]:
         pods = self.view.ready_pods(server.workload)
-        return [Backend(pod["metadata"]["name"], pod["status"]["podIP"], server.port) for pod in pods]
+        return [ServiceBackend(pod["metadata"]["name"], pod["status"]["podIP"], server.port) for pod in pods]
 
-    def login(self, server: Server, backend: Backend) -> Login:
+    def login(self, server: Server, backend: ServiceBackend) -> Login:
         """To that pod. A sharded server goes on from there to the other pods of its workload."""
         return Login(
             backend.pod,
@@ -68,7 +68,7 @@ class Replication:
         if replicas:
             self._groups[server.workload.id] = _Group([server, *replicas])
 
-    def primary(self, server: Server) -> list[Backend] | None:
+    def primary(self, server: Server) -> list[ServiceBackend] | None:
         """The primary's pod, or no pod while there is no primary. None for a server without replicas."""
         if (group := self._group_of(server)) is None:
             return None
@@ -84,7 +84,7 @@ class Replication:
         group = self._groups.get(server.workload.id)
         return group.members if group else [server]
 
-    def pods(self, server: Server) -> list[tuple[Server, Backend]]:
+    def pods(self, server: Server) -> list[tuple[Server, ServiceBackend]]:
         """The ready pods of its members."""
         return [(member, backend) for member in self.members(server) for backend in self.ready(member)]
 
@@ -106,7 +106,7 @@ class Replication:
                 self._first_roles[server.workload.id] = roles
             return self._first_roles[server.workload.id]
 
-    def _is_replica(self, server: Server, backend: Backend) -> bool | None:
+    def _is_replica(self, server: Server, backend: ServiceBackend) -> bool | None:
         """Asks the pod whether it is a replica. None without an answer."""
         ledger = server.store.ledger
         if ledger is None or ledger.access.is_replica is None:

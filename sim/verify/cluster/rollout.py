@@ -12,7 +12,7 @@ from sim.cluster.inspection.pod_status import container_statuses, is_ending, is_
 from sim.cluster.resources import PODS, Object, name_of, namespace_of
 from sim.errors import Refused
 from sim.manifests.discover.model import Workload
-from sim.verify.cluster.view import View
+from sim.verify.cluster.view import WorkloadView
 from sim.verify.cluster.wait_timer import spec_allows_s
 
 _PROMPTED = "sim.local/prompted"
@@ -22,7 +22,7 @@ _CRASH_AT_START_S = 30.0
 _READY_WITHIN_S, _SLOWER_THAN_BEFORE = 20.0, 3
 
 
-def is_rolled_out(view: View, workload: Workload) -> bool:
+def is_rolled_out(view: WorkloadView, workload: Workload) -> bool:
     """As ``kubectl rollout status`` decides. Ready pods do not tell: those of the old version are Ready, too."""
     live = view.controller(workload)
     return view.is_complete(workload) and (not live or health_of(live) == HEALTHY)
@@ -60,7 +60,7 @@ def crashed_at_s(pod: Object) -> float:
     return 0.0
 
 
-def overdue(view: View, workload: Workload, now_s: float) -> float:
+def overdue(view: WorkloadView, workload: Workload, now_s: float) -> float:
     """How long a new pod has run without being Ready, as a share of what the old version's start suggests."""
     pods = [pod for pod in view.pods(workload) if not is_ending(pod)]
     allowed_s = _READY_WITHIN_S + spec_allows_s(workload)

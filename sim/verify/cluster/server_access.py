@@ -15,13 +15,13 @@ from sim.servers.discovered.login import Login, Route
 from sim.servers.endpoint import Endpoint
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.cluster.view import Backend, controller_of
+from sim.verify.cluster.view import ServiceBackend, controller_of
 
 _ENDPOINT_TIMEOUT_S = 0.2
 """For how long a connection waits for an endpoint: writers would otherwise spin while a server is down."""
 
 
-def backends_of(platform: Deployed, server: Server) -> list[Backend]:
+def backends_of(platform: Deployed, server: Server) -> list[ServiceBackend]:
     """The pods that take its writes now: its primary, or those to which its Service leads, or those that are ready."""
     if server.has_write_service and (service_port := _service_of(server)):
         return platform.view.backends(*service_port)
@@ -94,7 +94,7 @@ def login_to(platform: Deployed, server: Server, pod: str = "", *, direct: bool 
 def _peers_of(platform: Deployed, server: Server, addresses: Collection[str]) -> list[Endpoint]:
     """The server's ready pods, and those of the same software at these addresses or names. No other is dialled."""
 
-    def is_named(peer: Server, backend: Backend) -> bool:
+    def is_named(peer: Server, backend: ServiceBackend) -> bool:
         names = {backend.pod, *(service.id.name for service in peer.services)}
         is_beside = peer.workload.namespace == server.workload.namespace
         return backend.address in addresses or (is_beside and any(host.split(".")[0] in names for host in addresses))
@@ -106,7 +106,7 @@ def _peers_of(platform: Deployed, server: Server, addresses: Collection[str]) ->
     return [platform.relay.endpoint(backend.address, backend.port) for backend in backends]
 
 
-def _open_backends(platform: Deployed, server: Server) -> list[Backend]:
+def _open_backends(platform: Deployed, server: Server) -> list[ServiceBackend]:
     """Its ready pods, unless its label keeps sim out."""
     labelled = (platform.view.controller(server.workload), *platform.view.pods(server.workload))
     return [] if NEVER in map(label_of, labelled) else platform.replication.ready(server)

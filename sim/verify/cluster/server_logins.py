@@ -23,7 +23,7 @@ _MAX_LOGINS = 40
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class AnsweringPort:
     """The port on which the server speaks its protocol. ``account`` is None if it has rejected all."""
 
     port: int
@@ -33,15 +33,15 @@ class Answer:
 
 def find_login(
     running: RunningServer, access: LedgerAccess, login_at: LoginAt, accounts: Callable[[], Iterable[Credentials]]
-) -> Answer:
+) -> AnsweringPort:
     """Tries the accounts in their order, on the first port that answers. It only reads. Raises Unreachable."""
     guess = running.guess
     for port in (port for port in running.ports if not (guess.obstacle and port == guess.port)):
         with suppress(Unreachable):
             for account in islice(_distinct(accounts()), _MAX_LOGINS):
                 with suppress(Refused):
-                    return Answer(port, account, _log_in(access, login_at(port, account)))
-            return Answer(port)
+                    return AnsweringPort(port, account, _log_in(access, login_at(port, account)))
+            return AnsweringPort(port)
     raise Unreachable(f"{guess.workload.name} did not answer as {guess.store.title}.")
 
 
@@ -83,7 +83,7 @@ def has_both_roles(access: LedgerAccess, logins: Iterable[Login]) -> bool:
     return roles == {True, False}
 
 
-def observed_of(running: RunningServer, answer: Answer | None) -> Observed:
+def observed_of(running: RunningServer, answer: AnsweringPort | None) -> Observed:
     """What the process and the server have shown. Without an answer the port is the likeliest that it listens on."""
     guess, process = running.guess, running.process
     data_path, data_mount_point = running.data_directory

@@ -35,7 +35,7 @@ _SCALE_UP = frozenset({"TriggeredScaleUp", "Nominated"})
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class Backend:
+class ServiceBackend:
     """Where a connection to a Service goes."""
 
     pod: str
@@ -50,7 +50,7 @@ def controller_of(workload: Workload) -> tuple[str, str]:
     return workload.id.kind, workload.name
 
 
-class View:
+class WorkloadView:
     """The workloads' controllers, pods, endpoints and events, read from a cache."""
 
     def __init__(self, cache: Cache) -> None:
@@ -135,7 +135,7 @@ class View:
         address = live["spec"].get("clusterIP", "") if live else ""
         return "" if address == "None" else str(address)
 
-    def backends(self, service: Service, port: ServicePort) -> list[Backend]:
+    def backends(self, service: Service, port: ServicePort) -> list[ServiceBackend]:
         """As kube-proxy chooses: the ready endpoints, or else those that still serve while they terminate."""
         endpoints = list(self._endpoints(service, port))
         for condition in ("ready", "serving"):
@@ -143,7 +143,7 @@ class View:
                 return usable
         return []
 
-    def _endpoints(self, service: Service, port: ServicePort) -> Iterator[tuple[Backend, Object]]:
+    def _endpoints(self, service: Service, port: ServicePort) -> Iterator[tuple[ServiceBackend, Object]]:
         """The endpoints of that port, each with its conditions."""
         for endpoint_slice in self._cache.store(ENDPOINT_SLICES).objects():
             service_name = (endpoint_slice["metadata"].get("labels") or {}).get("kubernetes.io/service-name")
@@ -153,14 +153,14 @@ class View:
                 if slice_port.get("name", "") == port.name:
                     yield from self._pod_endpoints(endpoint_slice, slice_port["port"])
 
-    def _pod_endpoints(self, endpoint_slice: Object, port: int) -> Iterator[tuple[Backend, Object]]:
+    def _pod_endpoints(self, endpoint_slice: Object, port: int) -> Iterator[tuple[ServiceBackend, Object]]:
         """The slice's endpoints that are pods of this cluster. Manifests can name any address as an endpoint."""
         for endpoint in endpoint_slice.get("endpoints") or ():
             name = endpoint.get("targetRef", {}).get("name", "")
             address = endpoint["addresses"][0]
             pod = self._cache.store(PODS).get(namespace_of(endpoint_slice), name)
             if pod is not None and pod["status"].get("podIP") == address:
-                yield Backend(name, address, port), endpoint.get("conditions", {})
+                yield ServiceBackend(name, address, port), endpoint.get("conditions", {})
 
     def is_getting_a_node(self, pod: Object) -> bool:
         """Whether the cluster autoscaler or Karpenter has announced a node for it."""

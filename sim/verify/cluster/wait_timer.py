@@ -10,8 +10,8 @@ from dataclasses import dataclass, field, replace
 from sim.cluster.inspection.pod_status import is_ending
 from sim.manifests.discover.model import Workload
 from sim.support.object_id import ObjectId
-from sim.verify.cluster.not_ready import Cause
-from sim.verify.cluster.view import View
+from sim.verify.cluster.not_ready import NotReadyCause
+from sim.verify.cluster.view import WorkloadView
 
 _PROGRESS_TIMEOUT_S = 120.0
 """A wait ends when no workload has arrived for this long, beyond what their probes and grace periods allow."""
@@ -48,13 +48,15 @@ class WaitTimer:
         self._arrival_s = self._last_hope_s = self.waited_s
         self.arrival_epoch_s = time.time()
 
-    def note_causes(self, causes: Iterable[Cause], *, have_given_up: bool) -> None:
+    def note_causes(self, causes: Iterable[NotReadyCause], *, have_given_up: bool) -> None:
         if any(cause.seen_at_s < self.arrival_epoch_s for cause in causes):
             self._last_hope_s = self.waited_s
         elif have_given_up:
             self._last_hope_s = -math.inf
 
-    def final_causes(self, causes: dict[ObjectId, Cause], allowed_s: Mapping[ObjectId, float]) -> dict[ObjectId, Cause]:
+    def final_causes(
+        self, causes: dict[ObjectId, NotReadyCause], allowed_s: Mapping[ObjectId, float]
+    ) -> dict[ObjectId, NotReadyCause]:
         """The causes that end the wait; none while it is worth going on."""
         are_confirmed = self.waited_s - self._last_hope_s > _CONFIRMATION_PERIOD_S
         if are_confirmed:
@@ -66,7 +68,7 @@ class WaitTimer:
         return {}
 
 
-def allowed_wait_s(view: View, workload: Workload, cause: Cause) -> float:
+def allowed_wait_s(view: WorkloadView, workload: Workload, cause: NotReadyCause) -> float:
     """How long it is waited for after the last arrival."""
     if workload.created_for and not any(map(is_ending, view.pods(workload))):
         return _OPERATED_TIMEOUT_S
@@ -75,12 +77,12 @@ def allowed_wait_s(view: View, workload: Workload, cause: Cause) -> float:
     return float(_PROGRESS_TIMEOUT_S + spec_allows_s(workload) + between_pods_s + new_node_s)
 
 
-def _timed_out(cause: Cause, allowed_s: float) -> Cause:
+def _timed_out(cause: NotReadyCause, allowed_s: float) -> NotReadyCause:
     """The cause of a workload that has had its time. One that a probe keeps killing has not had it in one piece."""
     return cause if cause.seen_at_s else replace(cause, allowed_s=allowed_s)
 
 
-def _cut_short(cause: Cause, allowed_s: float) -> Cause:
+def _cut_short(cause: NotReadyCause, allowed_s: float) -> NotReadyCause:
     """The cause, with a doubt if it is not definite and the workload was allowed more time than sim has waited."""
     if cause.seen_at_s or allowed_s <= _MAX_WAIT_S:
         return cause

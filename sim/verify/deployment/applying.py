@@ -28,7 +28,7 @@ _APPLY_RETRY_TIMEOUT_S = 10.0
 
 
 @dataclass(slots=True)
-class Manifests:
+class AdaptedManifests:
     """The adapted objects of a verification, and what has become of each."""
 
     platform: Deployed

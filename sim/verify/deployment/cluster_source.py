@@ -9,7 +9,7 @@ from sim.cluster.api import Context, KubernetesApi
 from sim.cluster.control_plane.prerequisites import require_fit_engine
 from sim.cluster.drilled import DrilledCluster
 from sim.cluster.ephemeral.cluster import ephemeral_cluster
-from sim.cluster.ephemeral.site import Site
+from sim.cluster.ephemeral.site import DeploySite
 from sim.cluster.ephemeral.storage import require_new_volumes
 from sim.cluster.own_cluster import own_cluster
 from sim.cluster.resources import NAMESPACES, name_of
@@ -21,7 +21,7 @@ from sim.verify.deployment.confinement import namespaces_for
 from sim.verify.deployment.image_supply import images_under_way
 from sim.verify.deployment.operators.preparation import Installed, install_operators, operators_under_way
 from sim.verify.deployment.requested_claims import requested_claims
-from sim.verify.report.time_spent import Phase
+from sim.verify.report.time_spent import RunPhase
 
 
 @contextmanager
@@ -31,15 +31,15 @@ def drilled_cluster(context: Verification) -> Iterator[DrilledCluster]:
     For ``context.once``.
     """
     with ExitStack() as opened:
-        with context.state.stopwatch.during(Phase.STARTING, "the cluster"):
+        with context.state.stopwatch.during(RunPhase.STARTING, "the cluster"):
             cluster = opened.enter_context(_chosen_cluster(context))
         yield cluster
 
 
 def _chosen_cluster(context: Verification) -> AbstractContextManager[DrilledCluster]:
     options = context.options
-    if remit := options.shared:
-        return shared_cluster(KubernetesApi(Context(remit.consent.context)), remit, context.say)
+    if authorization := options.shared:
+        return shared_cluster(KubernetesApi(Context(authorization.consent.context)), authorization, context.say)
     if site := options.deploy:
         return _new_namespaces(site, context)
     require_fit_engine(connect())  # before anything is built
@@ -72,11 +72,11 @@ def installed_operators(context: Verification) -> AbstractContextManager[Install
     cluster = context.once(drilled_cluster)
     if not cluster.capabilities.controls_nodes:
         return nullcontext(Installed())
-    with context.state.stopwatch.during(Phase.STARTING, "operators"):
+    with context.state.stopwatch.during(RunPhase.STARTING, "operators"):
         return nullcontext(install_operators(context, cluster.api))
 
 
-def _new_namespaces(site: Site, context: Verification) -> AbstractContextManager[DrilledCluster]:
+def _new_namespaces(site: DeploySite, context: Verification) -> AbstractContextManager[DrilledCluster]:
     """Those of ``--deploy``. Raises BadInput.
 
     The command has checked the storage already, but not for the PVCs that a fix adds.

@@ -13,16 +13,16 @@ from sim.cluster.resources import NETWORK_POLICIES
 from sim.history import History
 from sim.stacks.saved.cluster_state import APPLIED_FILE
 from sim.support.stored_files import HISTORY_FILE
-from sim.verify.checks.judge import Evidence
+from sim.verify.checks.judge import VerifyEvidence
 from sim.verify.cluster import held_pods
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.existing_workloads import find_workloads
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.cluster.view import View
+from sim.verify.cluster.view import WorkloadView
 from sim.verify.context import Verification
 from sim.verify.deployment import egress_block
 from sim.verify.deployment.adaptations import adapt
-from sim.verify.deployment.applying import Manifests
+from sim.verify.deployment.applying import AdaptedManifests
 from sim.verify.deployment.cluster_source import drilled_cluster, installed_operators
 from sim.verify.deployment.confinement import (
     Confinement,
@@ -43,7 +43,7 @@ from sim.verify.deployment.service_ports import try_services
 from sim.verify.deployment.startup import Startup
 from sim.verify.events import operations as ops
 from sim.verify.events.event import FIRST_COPY
-from sim.verify.report.time_spent import Phase
+from sim.verify.report.time_spent import RunPhase
 from sim.verify.saved.inventory import Places, reduced
 
 
@@ -56,7 +56,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
     cluster = context.once(drilled_cluster)
     state = context.state
     state.kept_cluster = cluster.kept.id if cluster.kept else ""
-    state.stopwatch.begin(Phase.STARTING, "sim's own pods")
+    state.stopwatch.begin(RunPhase.STARTING, "sim's own pods")
     with ExitStack() as undo:
         # The file gets the lines of further copies when the report is saved.
         file = context.folder / HISTORY_FILE if state.copy == FIRST_COPY else None
@@ -64,7 +64,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         state.histories.append(history)
         stopping = threading.Event()
         undo.callback(stopping.set)
-        view = View(Cache(cluster.api, stopping, cluster.namespaces))
+        view = WorkloadView(Cache(cluster.api, stopping, cluster.namespaces))
         view.wait_until_synced()
         cluster.image_for(cluster.probe_image)  # now, or the kubelet's pull may give up on a busy machine
         state.origin_s = state.origin_s or state.clock.now_s()
@@ -84,18 +84,18 @@ def deployed(context: Verification) -> Iterator[Deployed]:
             meter=undo.enter_context(cluster.metering()),
         )
         places = Places(lambda object_id, path: platform.inventory.locate(object_id, *path))
-        state.evidence = lambda: Evidence.from_history(
+        state.evidence = lambda: VerifyEvidence.from_history(
             chain(*state.histories), reduced(platform.inventory, places), context.topology
         )
         undo.enter_context(platform.symptoms.in_background())
         if context.hooks.attach:
             context.hooks.attach(platform)
-            Startup(context, platform, Manifests(platform, objects={})).only_wait()
+            Startup(context, platform, AdaptedManifests(platform, objects={})).only_wait()
         elif cluster.capabilities.deploys_workloads:
             _deploy(context, platform)
         else:
             _find_existing(context, platform)
-        state.stopwatch.begin(Phase.CHECKING, "the workloads")
+        state.stopwatch.begin(RunPhase.CHECKING, "the workloads")
         if not context.hooks.is_for_developer:  # the start has waited for the ports of the pods that are new
             try_services(platform)
         if cluster.capabilities.deploys_workloads:
@@ -110,14 +110,14 @@ def deployed(context: Verification) -> Iterator[Deployed]:
 def _deploy(context: Verification, platform: Deployed) -> None:
     """Adapts the manifests to the cluster and its images, and starts them."""
     cluster = platform.cluster
-    platform.stopwatch.begin(Phase.STARTING, "images")
+    platform.stopwatch.begin(RunPhase.STARTING, "images")
     supply = supply_for(context, cluster, context.inventory, platform.recorder)
     context.hooks.on_images_supplied(supply.chosen)
-    platform.stopwatch.begin(Phase.STARTING, "the workloads")
+    platform.stopwatch.begin(RunPhase.STARTING, "the workloads")
     adapted = adapt(context.inventory, supply)
     platform.provided = adapted.provided
     platform.applied = adapted.objects
-    manifests = Manifests(platform, adapted.objects)
+    manifests = AdaptedManifests(platform, adapted.objects)
     operators = confinement = None
     if cluster.capabilities.controls_nodes:
         installed = context.once(installed_operators)
@@ -155,7 +155,7 @@ def _deploy(context: Verification, platform: Deployed) -> None:
         manifests.earlier.save()
 
 
-def _block_egress(platform: Deployed, manifests: Manifests, confinement: Confinement) -> None:
+def _block_egress(platform: Deployed, manifests: AdaptedManifests, confinement: Confinement) -> None:
     """Applies the user's NetworkPolicies and sim's, and proves the block before any workload is applied."""
     for workload in platform.inventory.workloads:
         if workload.id.kind != "CronJob" and (why := why_not_applied(workload.id, confinement.checks)):
@@ -185,4 +185,4 @@ def _find_existing(context: Verification, platform: Deployed) -> None:
         for workload in existing.inventory.workloads
         if workload.id in existing.present
     }
-    Startup(context, platform, Manifests(platform, objects={})).only_wait()
+    Startup(context, platform, AdaptedManifests(platform, objects={})).only_wait()

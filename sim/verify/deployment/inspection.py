@@ -21,7 +21,7 @@ from sim.support.waiting import poll
 from sim.verify.checks.accepted.accounts import client_accounts
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_accounts import candidates_for
-from sim.verify.cluster.server_logins import Answer, find_login, has_both_roles, observed_of
+from sim.verify.cluster.server_logins import AnsweringPort, find_login, has_both_roles, observed_of
 from sim.verify.cluster.server_processes import RunningServer, running_servers
 from sim.verify.deployment.start_record import closed_port
 
@@ -77,7 +77,7 @@ class _Inspector:
         logins = [self._login(pod, answer.port, account) for pod in pods] if len(pods) > 1 else []
         return replace(observed, has_own_replicas=has_both_roles(server.store.ledger.access, logins))
 
-    def _answer_of(self, running: RunningServer) -> Answer | None:
+    def _answer_of(self, running: RunningServer) -> AnsweringPort | None:
         if (ledger := running.guess.store.ledger) is None:
             return None
         read_accounts = cache(partial(self._read_accounts, running))

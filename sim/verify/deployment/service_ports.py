@@ -49,7 +49,7 @@ def try_services(platform: Deployed) -> None:
     platform.cluster.raise_if_stopped()
     for attempt in attempts:
         platform.recorder.record(
-            events.ServicePort(
+            events.ServicePortCheck(
                 target=str(attempt.service.id),
                 outcome=outcome_of(not attempt.refusal),
                 port=attempt.port.number,

@@ -13,7 +13,7 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.discover.permissions import has_role
 from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.cluster.not_ready import Cause
+from sim.verify.cluster.not_ready import NotReadyCause
 from sim.verify.cluster.recorder import outcome_of
 from sim.verify.deployment.operators.absent import has_made_up_values, made_by_operators
 from sim.verify.events.pods import STOPPED_BY_KUBELET
@@ -23,13 +23,18 @@ Needs = Mapping[ObjectId, set[ObjectId]]
 
 
 def start_of(
-    platform: Deployed, workload: Workload, cause: Cause | None, *, applied_s: float | None, ready_s: float | None
+    platform: Deployed,
+    workload: Workload,
+    cause: NotReadyCause | None,
+    *,
+    applied_s: float | None,
+    ready_s: float | None,
 ) -> Start:
     """How it has started. ``cause``: why it is not up. The times are None for what has not happened in this run."""
     provided = platform.provided[workload.id]
     pods = platform.view.pods(workload)
     if cause is not None and platform.view.is_complete(workload) and (closed := closed_port(platform, workload)):
-        cause = Cause("NotListening", closed, pod=name_of(pods[0]), container=workload.containers[0].name)
+        cause = NotReadyCause("NotListening", closed, pod=name_of(pods[0]), container=workload.containers[0].name)
     is_application = _is_application(platform, workload)
     start = Start(
         target=str(workload.id),

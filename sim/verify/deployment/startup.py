@@ -19,10 +19,10 @@ from sim.support.waiting import poll
 from sim.verify.cluster import rollout
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.existing_workloads import secrets_of
-from sim.verify.cluster.not_ready import Cause
+from sim.verify.cluster.not_ready import NotReadyCause
 from sim.verify.cluster.wait_timer import WaitTimer
 from sim.verify.context import Verification
-from sim.verify.deployment.applying import Manifests
+from sim.verify.deployment.applying import AdaptedManifests
 from sim.verify.deployment.inspection import PortFinder
 from sim.verify.deployment.install_order import stages_of
 from sim.verify.deployment.operators.starting import Operators
@@ -44,7 +44,7 @@ class Startup:
 
     context: Verification
     platform: Deployed
-    manifests: Manifests
+    manifests: AdaptedManifests
     operators: Operators | None = None
     """None except on sim's own cluster."""
     unstarted: dict[ObjectId, dict[str, Provided | None]] = field(default_factory=dict)
@@ -70,7 +70,7 @@ class Startup:
         self._wait_and_record()
         manifests.release_jobs()
 
-    def apply_again(self) -> Mapping[ObjectId, Cause]:
+    def apply_again(self) -> Mapping[ObjectId, NotReadyCause]:
         """Applies workloads that were removed, in the same order. Returns why some are not up, and records nothing."""
         servers, programs = self._servers_and_programs()
         self.manifests.apply(self.manifests.objects.keys() - programs.keys())
@@ -203,7 +203,7 @@ class Startup:
         are_steady = all(rollout.is_steady(pod, time.time()) for pod in view.ready_pods(workload))
         return are_steady and not may_listen_soon(self.platform, workload)
 
-    def _has_failed(self, workload: Workload, cause: Cause, timer: WaitTimer) -> bool:
+    def _has_failed(self, workload: Workload, cause: NotReadyCause, timer: WaitTimer) -> bool:
         """Whether ``sim up`` need not wait. A first start gets more time: its servers may still be setting up."""
         platform, earlier = self.platform, self.manifests.earlier
         if not (self.context.hooks.is_for_developer and earlier and earlier.is_seen(workload)):

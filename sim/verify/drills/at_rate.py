@@ -15,7 +15,7 @@ from sim.support.waiting import poll
 from sim.verify.checks.fast import MIN_ANSWERS
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.drills.drill import Attempt, Drill, Target
+from sim.verify.drills.drill import Attempt, Drill, DrillTarget
 from sim.verify.drills.plan import plan
 from sim.verify.drills.runner import take_survey
 from sim.verify.events.application_load import DrillAtRate, Pods, Stage
@@ -72,7 +72,7 @@ class LoadedDrill:
             evidence=f"it still failed {after.waited_s:.0f} s after the load: {after.message}" if still_fails else "",
         )
 
-    def _disturb(self, targets: Sequence[Target]) -> tuple[Stage, tuple[Pods, ...], str]:
+    def _disturb(self, targets: Sequence[DrillTarget]) -> tuple[Stage, tuple[Pods, ...], str]:
         """Also returns why the drill has not taken its course; empty if it has."""
         platform, view, clock = self.platform, self.platform.view, self.recorder.clock
         wanted = {target.workload.id: view.wanted(target.workload) for target in targets}

@@ -16,7 +16,7 @@ from sim.manifests.discover.servers import keeps_hostname
 from sim.servers.discovered.container import Mount
 from sim.servers.discovered.persistence import Risk
 from sim.verify.events.drill_facts import Loss, Reason
-from sim.verify.observers.servers.persistence import Answer, ServerPod
+from sim.verify.observers.servers.persistence import PersistenceAnswer, ServerPod
 
 TEMPORARY = ("emptyDir", "ephemeral")
 _OF_ONE_NODE_OR_POD = frozenset({"hostPath", "csi"})
@@ -50,10 +50,12 @@ def unasked_risk(server: Server, why: str, evidence: str = "") -> Reason:
     return Reason(because, unless_disposable=True, evidence=evidence)
 
 
-def observed_risks(server_pod: ServerPod, answer: Answer | SimError | None, *, replaced: bool) -> list[Reason]:
+def observed_risks(
+    server_pod: ServerPod, answer: PersistenceAnswer | SimError | None, *, replaced: bool
+) -> list[Reason]:
     """The risks that the server's answer leaves. None is the answer of a pod that started after the question."""
     server = server_pod.server
-    if isinstance(answer, Answer):
+    if isinstance(answer, PersistenceAnswer):
         evidence = f"{name_of(server_pod.pod)} runs with {answer.persistence.settings}"
         return [replace(risk, evidence=evidence) for risk in _risks_in(answer, server_pod, replaced=replaced)]
     if answer is None:
@@ -63,7 +65,7 @@ def observed_risks(server_pod: ServerPod, answer: Answer | SimError | None, *, r
     return [unasked, *predicted_risks(server, replaced=replaced)]
 
 
-def _risks_in(answer: Answer, server_pod: ServerPod, *, replaced: bool) -> Iterator[Reason]:
+def _risks_in(answer: PersistenceAnswer, server_pod: ServerPod, *, replaced: bool) -> Iterator[Reason]:
     server, persistence = server_pod.server, answer.persistence
     is_cache = server.store.often_a_cache and persistence.in_crash is not None
     for directory in persistence.directories:
@@ -84,7 +86,9 @@ def _reason_for(server: Server, risk: Risk, *, is_cache: bool, field: tuple[str,
     return Reason(risk.why, unless_disposable=True, loss=loss)
 
 
-def _risk_of_directory(directory: str, server_pod: ServerPod, answer: Answer, *, replaced: bool) -> Risk | None:
+def _risk_of_directory(
+    directory: str, server_pod: ServerPod, answer: PersistenceAnswer, *, replaced: bool
+) -> Risk | None:
     """Whether the mount that holds one of the server's directories outlasts the drill."""
     server = server_pod.server
     is_main = directory == answer.persistence.directories[0]
@@ -112,11 +116,11 @@ def _risk_in_a_new_pod(subject: str, mount: Mount, server: Server, fix: str) -> 
     return None
 
 
-def _real_path(path: str, answer: Answer) -> str:
+def _real_path(path: str, answer: PersistenceAnswer) -> str:
     return answer.file_system.real_paths.get(path, path) if answer.file_system else path
 
 
-def _mounts_of(server_pod: ServerPod, answer: Answer) -> list[Mount]:
+def _mounts_of(server_pod: ServerPod, answer: PersistenceAnswer) -> list[Mount]:
     """The container's mounts. One without a volume is not the pod's: its own layer, or a VOLUME of its image."""
     mounts = [replace(mount, path=_real_path(mount.path, answer)) for mount in server_pod.container.mounts]
     if answer.file_system is not None:
@@ -133,7 +137,7 @@ def _mount_over(path: str, mounts: Sequence[Mount]) -> Mount | None:
     return max(holding, key=lambda mount: len(mount.path), default=None)
 
 
-def _is_certainly_off_pvcs(server_pod: ServerPod, answer: Answer) -> bool:
+def _is_certainly_off_pvcs(server_pod: ServerPod, answer: PersistenceAnswer) -> bool:
     """Whether a directory that seems to be on no PVC really is: a symbolic link could lead to one."""
     has_followed_links = answer.file_system is not None and bool(answer.file_system.real_paths)
     return has_followed_links or not any(mount.persistent for mount in server_pod.container.mounts)
@@ -144,7 +148,7 @@ def _may_be_hidden(mount: Mount, directory: str, server: Server) -> bool:
     return not server.known_image and mount.path != directory
 
 
-def _doubts_of_inner_mounts(server_pod: ServerPod, answer: Answer, *, replaced: bool) -> Iterator[str]:
+def _doubts_of_inner_mounts(server_pod: ServerPod, answer: PersistenceAnswer, *, replaced: bool) -> Iterator[str]:
     """The mounts inside the data directory that do not outlast the drill."""
     title = server_pod.server.store.title
     inside = f"{_real_path(answer.persistence.directories[0], answer).rstrip('/')}/"
@@ -157,7 +161,7 @@ def _doubts_of_inner_mounts(server_pod: ServerPod, answer: Answer, *, replaced: 
             yield f"{title} may keep data in {mount.path}, on the {mount.kind} volume {mount.volume}"
 
 
-def _doubts_of_file_system(title: str, answer: Answer) -> Iterator[str]:
+def _doubts_of_file_system(title: str, answer: PersistenceAnswer) -> Iterator[str]:
     if answer.file_system is None:
         return
     directory = answer.persistence.directories[0]

@@ -15,21 +15,21 @@ from sim.manifests.discover.model import Server, Workload
 from sim.stacks.effects import Effect
 from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.cluster.not_ready import Cause
+from sim.verify.cluster.not_ready import NotReadyCause
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.shared_nodes import NodeUse
 from sim.verify.deployment.placement import fits_on_any_node
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts, Reason
 from sim.verify.observers.clients import Watch
-from sim.verify.observers.http.request_paths import Route
-from sim.verify.report.time_spent import Phase
+from sim.verify.observers.http.request_paths import ServicePath
+from sim.verify.report.time_spent import RunPhase
 
 _MAX_PARALLEL_TARGETS = 16
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class DrillTarget:
     """A workload that a drill is to hit.
 
     ``pods`` are named as they are before the first drill. ``node``: for a drill that acts on one.
@@ -56,12 +56,12 @@ class Attempt:
 
     platform: Deployed
     recorder: Recorder
-    targets: Sequence[Target]
+    targets: Sequence[DrillTarget]
     check: Callable[[], None]
     undos: dict[ObjectId, Undo] = field(default_factory=dict)
     held: dict[ObjectId, object] = field(default_factory=dict)
     """What ``Drill.prepare`` leaves to the drill's other functions."""
-    routes: Sequence[Route] = ()
+    routes: Sequence[ServicePath] = ()
     """Those that are requested during the drill."""
     takes_shortcuts: bool = False
     """Whether a baseline or a fault ends as soon as its question is answered."""
@@ -79,7 +79,7 @@ class Attempt:
         among = self.platform.workloads
         return all(fits_on_any_node(workload, among) for workload in self.workloads)
 
-    def begin(self, phase: Phase) -> None:
+    def begin(self, phase: RunPhase) -> None:
         """Tells the run's timeline what its time goes into from now on."""
         self.platform.stopwatch.begin(phase, self.recorder.part)
 
@@ -101,7 +101,7 @@ class Hit:
     by_budget: bool = False
     stranded: str = ""
     left_out: bool = False
-    gave_up: Cause | None = None
+    gave_up: NotReadyCause | None = None
 
     @classmethod
     def refused(cls, began_s: float, why: str, *, left_out: bool = False) -> Hit:
@@ -112,22 +112,22 @@ class Hit:
 Hits = Mapping[ObjectId, Hit]
 
 
-def first_pods(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[Target]:
+def first_pods(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[DrillTarget]:
     """Selects each workload's first ready pod, or the primary of a replicated server."""
 
-    def target(workload: Workload) -> Target:
+    def target(workload: Workload) -> DrillTarget:
         pods = survey.ready_pod_names(workload)
         server = survey.server_of(workload)
         if len(pods) > 1 and server and server.store.ledger and server.store.ledger.access.is_replica:
-            return Target(workload, pods, only_primary=True)
-        return Target(workload, pods[:1])
+            return DrillTarget(workload, pods, only_primary=True)
+        return DrillTarget(workload, pods[:1])
 
     return [target(workload) for workload in workloads]
 
 
-def all_pods(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[Target]:
+def all_pods(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[DrillTarget]:
     """Selects every ready pod of each workload."""
-    return [Target(workload, survey.ready_pod_names(workload)) for workload in workloads]
+    return [DrillTarget(workload, survey.ready_pod_names(workload)) for workload in workloads]
 
 
 def usual_node_use(attempt: Attempt) -> NodeUse:
@@ -157,7 +157,7 @@ class Drill:
     undo: str = ""
     suits: Callable[[Survey, Workload], bool] = lambda _survey, _workload: True
     skip_reason: Callable[[Survey, Workload], Reason | None] = lambda _survey, _workload: None
-    select_targets: Callable[[Survey, Sequence[Workload], Collection[ObjectId]], Sequence[Target]] = first_pods
+    select_targets: Callable[[Survey, Sequence[Workload], Collection[ObjectId]], Sequence[DrillTarget]] = first_pods
     prepare: Callable[[Attempt], None] | None = None
     """Runs before the ledger begins."""
     inject: Callable[[Attempt], Hits]

@@ -9,7 +9,7 @@ from sim.cluster.shared.consent import Consent
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.supplied import is_supplied
 from sim.support.object_id import ObjectId
-from sim.verify.drills.drill import Drill, Target
+from sim.verify.drills.drill import Drill, DrillTarget
 from sim.verify.drills.exemptions import reason_to_skip
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import Reason
@@ -21,7 +21,7 @@ class Planned:
     """A drill with its targets, and the workloads that it skips."""
 
     drill: Drill
-    targets: Sequence[Target]
+    targets: Sequence[DrillTarget]
     skipped: Sequence[tuple[Workload, Reason]]
 
 
@@ -101,7 +101,7 @@ def _reason_to_skip(predicted: Reason) -> Reason:
     return Reason(why, unless_disposable=True)
 
 
-def _wholly_replaced(survey: Survey, targets: Sequence[Target]) -> set[ObjectId]:
+def _wholly_replaced(survey: Survey, targets: Sequence[DrillTarget]) -> set[ObjectId]:
     """The targets that have only one pod, and no PDB that would keep it."""
     evictable = set()
     for target in targets:
@@ -169,20 +169,20 @@ def plan_for(members: Collection[ObjectId], planned: Sequence[Planned]) -> list[
 
 def turns_of(
     planned: Sequence[Planned], apart: Collection[ObjectId], shortened: Collection[ObjectId] = ()
-) -> list[tuple[Drill, list[Target]]]:
+) -> list[tuple[Drill, list[DrillTarget]]]:
     """The turns of all drills, in their order. The applications ``apart`` go first in a drill with two turns.
 
     A rollout gives the ``shortened`` their real readiness delay, so that turn comes last: each later start would wait.
     """
     turns = []
     for drill_plan in planned:
-        by_turn: dict[int, list[Target]] = {}
+        by_turn: dict[int, list[DrillTarget]] = {}
         for target in drill_plan.targets:
             goes_first = drill_plan.drill.in_two_turns and target.workload.id in apart
             by_turn.setdefault(-1 if goes_first else target.turn, []).append(target)
         turns += [(drill_plan.drill, by_turn[number]) for number in sorted(by_turn)]
 
-    def restores_a_delay(turn: tuple[Drill, list[Target]]) -> bool:
+    def restores_a_delay(turn: tuple[Drill, list[DrillTarget]]) -> bool:
         drill, targets = turn
         return drill.restores_delays and any(target.workload.id in shortened for target in targets)
 

@@ -10,7 +10,7 @@ from sim.load.pacing import Progress
 from sim.manifests.discover.model import Workload
 from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.cluster.not_ready import Cause
+from sim.verify.cluster.not_ready import NotReadyCause
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.drills.drill import Drill, Hit, Hits
 from sim.verify.events.drills import Healing, Injection
@@ -22,7 +22,7 @@ _TIMESTAMP_RESOLUTION_S = 1.0
 
 
 @dataclass(slots=True)
-class Recovery:
+class DrillRecovery:
     """The recovery of one attempt's workloads. ``whole_s``: when a workload had all its pods again."""
 
     platform: Deployed
@@ -44,7 +44,7 @@ class Recovery:
         stop_all({workload.id: self.answers[workload.id]})  # the others need the cores
         return True
 
-    def record(self, recorder: Recorder, drill: Drill, workload: Workload, cause: Cause | None) -> None:
+    def record(self, recorder: Recorder, drill: Drill, workload: Workload, cause: NotReadyCause | None) -> None:
         """Records the injection and the healing, as every fault's history has them."""
         hit: Hit = self.hits[workload.id]
         injection = Injection(
@@ -60,9 +60,9 @@ class Recovery:
         )
         recorder.record(injection, at_s=hit.began_s, actor="fault")
         if stays_gone(self.platform, workload):
-            cause = Cause("NoController", "nothing replaces a pod that has no controller", float("inf"))
+            cause = NotReadyCause("NoController", "nothing replaces a pod that has no controller", float("inf"))
         elif cause is not None and workload.id in self.whole_s and self.platform.view.is_complete(workload):
-            cause = Cause("NotAnswering", "its pods are Ready, but do not answer")
+            cause = NotReadyCause("NotAnswering", "its pods are Ready, but do not answer")
         healing = Healing(target=str(workload.id), outcome=outcome_of(cause is None), name=recorder.part, phase=HEAL)
         if cause is None:
             whole_s = self.whole_s[workload.id]

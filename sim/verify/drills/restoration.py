@@ -14,7 +14,7 @@ from sim.verify.cluster.shared_nodes import NodeUse
 from sim.verify.cluster.shortened_delay import Delay
 from sim.verify.cluster.view import CONTROLLERS
 from sim.verify.context import Verification
-from sim.verify.deployment.applying import Manifests
+from sim.verify.deployment.applying import AdaptedManifests
 from sim.verify.deployment.placement import named_pvcs
 from sim.verify.deployment.startup import Startup
 
@@ -54,7 +54,7 @@ class Restoration:
         with platform.nodes.used(NodeUse.UNCHANGED, platform.recorder.clock):
             self._remove(claims)
             platform.delays.update(self._delays)
-            causes = Startup(self.context, platform, Manifests(platform, objects)).apply_again()
+            causes = Startup(self.context, platform, AdaptedManifests(platform, objects)).apply_again()
         if down := [f"{known.name} ({cause.reason})" for known, cause in causes.items() if known.kind != "Job"]:
             raise RigError(f"{listed(down)} did not start again.")
 

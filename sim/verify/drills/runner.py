@@ -17,13 +17,13 @@ from sim.support.wording import counted, listed
 from sim.verify.checks.survives.attempts import drill_observations
 from sim.verify.checks.survives.data.durability import lost_with_its_pod
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.cluster.not_ready import Cause
+from sim.verify.cluster.not_ready import NotReadyCause
 from sim.verify.cluster.recorder import FAULT_BEGINS, Recorder
-from sim.verify.drills.drill import Attempt, Drill, Target
+from sim.verify.drills.drill import Attempt, Drill, DrillTarget
 from sim.verify.drills.exemptions import effect_on, needs_evidence, reason_to_skip
 from sim.verify.drills.ledgers import Ledgers
 from sim.verify.drills.loads import under_load
-from sim.verify.drills.recovery import Recovery, stays_gone
+from sim.verify.drills.recovery import DrillRecovery, stays_gone
 from sim.verify.drills.restart_limit import RestartLimit
 from sim.verify.drills.restoration import Restoration
 from sim.verify.drills.survey import Survey, read_pdbs
@@ -34,7 +34,7 @@ from sim.verify.observers import safeguards
 from sim.verify.observers.clients import Clients, Watch
 from sim.verify.observers.servers.persistence import ask_servers
 from sim.verify.options import LiveOptions
-from sim.verify.report.time_spent import Phase
+from sim.verify.report.time_spent import RunPhase
 
 _ROLLBACK_TIMEOUT_S = 45.0
 _PDB_STATUS_TIMEOUT_S = 15.0
@@ -126,7 +126,7 @@ class DrillRunner:
         restoration, self.restoration = self.restoration, None
         if restoration is None:
             return
-        self.platform.stopwatch.begin(Phase.STARTING, "the workloads anew")
+        self.platform.stopwatch.begin(RunPhase.STARTING, "the workloads anew")
         self.platform.say(f"installing the workloads anew: {why}")
         self.ledgers.restorations.update(restoration.platform.provided.keys())
         self.running = [workload for workload in restoration.platform.workloads if not workload.runs_to_completion]
@@ -134,12 +134,14 @@ class DrillRunner:
             restoration.reinstall()
         self.restoration, self._has_drilled, self._may_start_over = restoration, False, False
 
-    def running_targets(self, targets: Sequence[Target]) -> list[Target]:
+    def running_targets(self, targets: Sequence[DrillTarget]) -> list[DrillTarget]:
         """Returns the targets that still run, with this copy's workloads: each copy generates its own passwords."""
         own = {workload.id: workload for workload in self.running}
         return [replace(target, workload=own[target.workload.id]) for target in targets if target.workload.id in own]
 
-    def still_wanted(self, drill: Drill, targets: Sequence[Target], *, lost_elsewhere: Collection[str]) -> list[Target]:
+    def still_wanted(
+        self, drill: Drill, targets: Sequence[DrillTarget], *, lost_elsewhere: Collection[str]
+    ) -> list[DrillTarget]:
         """The targets that still run and have not lost their data, here or on another copy.
 
         Replacing a pod that has lost its data would show nothing new. In the user's cluster it might lose more.
@@ -167,7 +169,7 @@ class DrillRunner:
     def wait_until_ready(self, when: str) -> None:
         """Waits until the clients of a server that was disrupted are ready again. Those that are not drop out."""
         platform = self.platform
-        platform.stopwatch.begin(Phase.RECOVERY, when)
+        platform.stopwatch.begin(RunPhase.RECOVERY, when)
         causes = platform.wait_for(self.running, platform.view.is_complete, when, goal="to be ready again")
         for workload in self.running:
             if workload.id in causes:
@@ -177,7 +179,7 @@ class DrillRunner:
                 )
         self.running = [workload for workload in self.running if workload.id not in causes]
 
-    def drill(self, drill: Drill, targets: Sequence[Target], part: str) -> None:
+    def drill(self, drill: Drill, targets: Sequence[DrillTarget], part: str) -> None:
         """Makes one attempt of the drill, which writes to that part of the history. Raises UnsteadyError."""
         recorder = self.platform.recorder.of(part)
         if self._needs_safeguards:
@@ -193,7 +195,7 @@ class DrillRunner:
             )
             self._attempt(drill, attempt)
 
-    def _drill_in_batches(self, drill: Drill, targets: Sequence[Target], recorder: Recorder) -> None:
+    def _drill_in_batches(self, drill: Drill, targets: Sequence[DrillTarget], recorder: Recorder) -> None:
         """Hits a few targets at a time, only while all is healthy, and stops if the other workloads suffer."""
         platform = self.platform
         batches = safeguards.split_into_batches(
@@ -207,7 +209,7 @@ class DrillRunner:
             with safeguards.watching_bystanders(platform, bystanders, self.options.most_error_percent) as check:
                 self._attempt(drill, Attempt(platform, recorder, allowed, check))
 
-    def _still_allowed(self, drill: Drill, targets: Sequence[Target]) -> list[Target]:
+    def _still_allowed(self, drill: Drill, targets: Sequence[DrillTarget]) -> list[DrillTarget]:
         """The targets that the drill need not skip: labels, settings and PDBs may have changed since the plan."""
         workloads = [target.workload for target in targets]
         survey = with_answers(self.platform, take_survey(self.platform, self.survey.consent, workloads), workloads)
@@ -225,9 +227,9 @@ class DrillRunner:
             return
         self.platform.say(f"{attempt.recorder.part}: {counted(len(workloads), 'workload')}")
         with ExitStack() as nodes:
-            attempt.begin(Phase.QUEUED)
+            attempt.begin(RunPhase.QUEUED)
             nodes.enter_context(self.platform.nodes.used(drill.node_use(attempt), attempt.recorder.clock))
-            attempt.begin(Phase.BASELINE)
+            attempt.begin(RunPhase.BASELINE)
             with (
                 self.clients.watching(attempt.recorder, drill.option, drill.facts, workloads) as watch,
                 attempt.until_judged,
@@ -235,7 +237,7 @@ class DrillRunner:
                 with watch.disturbing():
                     recovered = self._disturb_and_restore(drill, attempt, watch)
                 nodes.close()  # an application that does not reconnect must not keep other groups waiting
-                attempt.begin(Phase.RECOVERY)
+                attempt.begin(RunPhase.RECOVERY)
                 watch.await_programs(self.running, {workload.id for workload in workloads} - recovered)
         self._has_drilled = True
         if not self._needs_safeguards:
@@ -262,9 +264,9 @@ class DrillRunner:
                 if drill.prepare:  # for the applications, that is where the fault begins
                     watch.await_baseline()
                     self._begin_fault(drill, attempt, watch, cores)
-                    attempt.begin(Phase.STARTING)
+                    attempt.begin(RunPhase.STARTING)
                     drill.prepare(attempt)
-                    attempt.begin(Phase.BASELINE)
+                    attempt.begin(RunPhase.BASELINE)
                 recovery, causes = self._disturb(drill, attempt, watch, cores)
             for workload in attempt.workloads:
                 recovery.record(recorder, drill, workload, causes.get(workload.id))
@@ -282,7 +284,7 @@ class DrillRunner:
 
     def _read_ledgers(self, drill: Drill, attempt: Attempt) -> None:
         platform = self.platform
-        attempt.begin(Phase.CHECKING)
+        attempt.begin(RunPhase.CHECKING)
         written = attempt.workloads if drill.writes_per_s else []
         with platform.cluster.cleaning_up():  # a stop would make the servers look unreadable
             readable = [workload.id for workload in written if platform.view.ready_pods(workload)]
@@ -290,7 +292,7 @@ class DrillRunner:
 
     def _disturb(
         self, drill: Drill, attempt: Attempt, watch: Watch, cores: ExitStack
-    ) -> tuple[Recovery, dict[ObjectId, Cause]]:
+    ) -> tuple[DrillRecovery, dict[ObjectId, NotReadyCause]]:
         """Injects the fault under load, and waits. Returns the recovery, and why some workloads have not recovered."""
         platform, workloads = self.platform, attempt.workloads
         with under_load(drill, attempt, self.ledgers) as loads:
@@ -303,10 +305,10 @@ class DrillRunner:
                 self._begin_fault(drill, attempt, watch, cores)
                 attempt.check()  # a journey's backlog takes seconds to build
             self._require_steady_state(loads.why_unsteady() or self.clients.why_unsteady())
-            attempt.begin(Phase.FAULT)
-            recovery = Recovery(platform, drill.inject(replace(attempt, watch=watch)), loads.by_workload)
+            attempt.begin(RunPhase.FAULT)
+            recovery = DrillRecovery(platform, drill.inject(replace(attempt, watch=watch)), loads.by_workload)
             watch.hit = [workload_id for workload_id, hit in recovery.hits.items() if not hit.refusal]
-            attempt.begin(Phase.RECOVERY)
+            attempt.begin(RunPhase.RECOVERY)
             causes = self._wait_for_recovery(drill, attempt, recovery)
             platform.cluster.raise_if_stopped()
             loads.require_measurements()
@@ -324,14 +326,16 @@ class DrillRunner:
         A power loss must not queue again after its preparation: its test writes would keep the cores busy meanwhile.
         """
         if drill.restarts_targets:
-            attempt.begin(Phase.QUEUED)
+            attempt.begin(RunPhase.QUEUED)
             cores.enter_context(self.restarts.admitted())
-        attempt.begin(Phase.FAULT)
+        attempt.begin(RunPhase.FAULT)
         watch.fault_begins()
         for workload in attempt.workloads:
             attempt.recorder.announce(FAULT_BEGINS, str(workload.id))
 
-    def _wait_for_recovery(self, drill: Drill, attempt: Attempt, recovery: Recovery) -> dict[ObjectId, Cause]:
+    def _wait_for_recovery(
+        self, drill: Drill, attempt: Attempt, recovery: DrillRecovery
+    ) -> dict[ObjectId, NotReadyCause]:
         """Returns the causes of the workloads that do not recover."""
         causes = {workload_id: hit.gave_up for workload_id, hit in recovery.hits.items() if hit.gave_up}
         awaited = [workload for workload in attempt.workloads if workload.id not in causes]

@@ -1,4 +1,4 @@
-"""The turns that are still to run, which the lanes of all copies take."""
+"""The turns that are still to run, which the tracks of all copies take."""
 
 from __future__ import annotations
 
@@ -8,26 +8,26 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
 from sim.support.object_id import ObjectId
-from sim.verify.drills.drill import Drill, Target
-from sim.verify.events.event import FIRST_COPY, LaneId
+from sim.verify.drills.drill import Drill, DrillTarget
+from sim.verify.events.event import FIRST_COPY, TrackId
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Turn:
+class ScheduledTurn:
     """One drill on some of its targets. Each drill group numbers its own turns."""
 
     drill: Drill
-    targets: Sequence[Target]
+    targets: Sequence[DrillTarget]
     drill_group: int
     number: int
 
-    def may_run_in(self, lane: LaneId) -> bool:
+    def may_run_in(self, track: TrackId) -> bool:
         """A drain is planned by where the first copy's pods are."""
         targets_a_node = any(target.node for target in self.targets)
-        return lane.drill_group == self.drill_group and (lane.copy == FIRST_COPY or not targets_a_node)
+        return track.drill_group == self.drill_group and (track.copy == FIRST_COPY or not targets_a_node)
 
 
-def longest_group_s(turns: Iterable[Turn]) -> float:
+def longest_group_s(turns: Iterable[ScheduledTurn]) -> float:
     """Estimates how long one copy would need for them."""
     durations_s: Counter[int] = Counter()
     for turn in turns:
@@ -51,33 +51,33 @@ class Schedule:
     may_get_copies: bool = False
     further_copies: set[int] = field(default_factory=set)
     """Those that take CPU time: from before their start until they have stopped."""
-    losses: dict[Turn, Losses] = field(default_factory=dict)
+    losses: dict[ScheduledTurn, Losses] = field(default_factory=dict)
     do_not_reconnect: set[ObjectId] = field(default_factory=set)
-    turns: list[Turn] = field(default_factory=list)
+    turns: list[ScheduledTurn] = field(default_factory=list)
     """All but those that had no target left."""
-    done: list[Turn] = field(default_factory=list)
-    _taken: set[Turn] = field(default_factory=set)
+    done: list[ScheduledTurn] = field(default_factory=list)
+    _taken: set[ScheduledTurn] = field(default_factory=set)
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
-    def add(self, turns: Iterable[Turn]) -> None:
+    def add(self, turns: Iterable[ScheduledTurn]) -> None:
         with self._lock:
             self.turns += turns
 
-    def waiting(self) -> list[Turn]:
+    def waiting(self) -> list[ScheduledTurn]:
         with self._lock:
             return [turn for turn in self.turns if turn not in self._taken]
 
-    def take(self, lane: LaneId) -> Turn | None:
+    def take(self, track: TrackId) -> ScheduledTurn | None:
         """Returns the next turn. While pods restart elsewhere, a further copy gets one that mostly waits."""
         with self._lock:
-            candidates = [turn for turn in self.turns if turn not in self._taken and turn.may_run_in(lane)]
+            candidates = [turn for turn in self.turns if turn not in self._taken and turn.may_run_in(track)]
             running = self._taken.intersection(self.turns).difference(self.done)
-            if lane.copy != FIRST_COPY and any(turn.drill.restarts_targets for turn in running):
+            if track.copy != FIRST_COPY and any(turn.drill.restarts_targets for turn in running):
                 candidates.sort(key=lambda turn: not turn.drill.fills_gaps)
             self._taken.update(candidates[:1])
             return next(iter(candidates), None)
 
-    def losses_before(self, turn: Turn) -> Losses:
+    def losses_before(self, turn: ScheduledTurn) -> Losses:
         """Returns those of the plan's earlier turns, so that a turn has the same targets as on a single copy."""
         earlier = Losses()
         for other, losses in self.losses.copy().items():
@@ -86,10 +86,10 @@ class Schedule:
                 earlier.lost_with_its_pod |= losses.lost_with_its_pod
         return earlier
 
-    def give_back(self, turn: Turn) -> None:
+    def give_back(self, turn: ScheduledTurn) -> None:
         with self._lock:
             self._taken.discard(turn)
 
-    def skip(self, turn: Turn) -> None:
+    def skip(self, turn: ScheduledTurn) -> None:
         with self._lock:
             self.turns.remove(turn)

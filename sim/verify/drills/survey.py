@@ -11,9 +11,9 @@ from sim.cluster.drilled import Work
 from sim.cluster.permissions import permissions
 from sim.cluster.resources import Object, Resource, name_of, namespace_of
 from sim.cluster.shared.consent import Consent
-from sim.manifests.discover.clusters import Cluster, clusters_of
+from sim.manifests.discover.clusters import ServerCluster, clusters_of
 from sim.manifests.discover.connections.dependencies import dependencies
-from sim.manifests.discover.containers import Sources
+from sim.manifests.discover.containers import ReferencedObjects
 from sim.manifests.discover.data_signs import signs_by_workload
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
@@ -21,7 +21,7 @@ from sim.manifests.read.values import selector
 from sim.policies.objects import LabelSelector
 from sim.stacks.effects import Effect
 from sim.support.object_id import ObjectId
-from sim.verify.cluster.view import View
+from sim.verify.cluster.view import WorkloadView
 from sim.verify.observers.servers.persistence import Answers, ServerPod, servers_in
 
 _PDBS = Resource("policy/v1", "poddisruptionbudgets", "PodDisruptionBudget")
@@ -60,7 +60,7 @@ class Survey:
     ``answers`` is None until the servers have been asked about their data.
     """
 
-    view: View
+    view: WorkloadView
     inventory: Inventory
     servers: Sequence[Server]
     pdbs: Sequence[Pdb]
@@ -86,16 +86,16 @@ class Survey:
         return self.consent.left_out if self.consent else {}
 
     @cached_property
-    def sources(self) -> Sources:
-        return Sources(self.inventory.objects)
+    def sources(self) -> ReferencedObjects:
+        return ReferencedObjects(self.inventory.objects)
 
     @cached_property
     def _with_config_maps(self) -> Inventory:
         return self.inventory.with_objects(self.config_maps) if self.config_maps else self.inventory
 
     @cached_property
-    def live_sources(self) -> Sources:
-        return Sources(self._with_config_maps.objects)
+    def live_sources(self) -> ReferencedObjects:
+        return ReferencedObjects(self._with_config_maps.objects)
 
     @cached_property
     def store_signs(self) -> Mapping[ObjectId, Sequence[str]]:
@@ -108,7 +108,7 @@ class Survey:
         return dependencies(self.inventory)
 
     @cached_property
-    def clusters(self) -> Sequence[Cluster]:
+    def clusters(self) -> Sequence[ServerCluster]:
         return clusters_of(self.inventory)
 
     def allows(self, effect: Effect, workload: Workload) -> bool:

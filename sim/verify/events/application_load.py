@@ -65,7 +65,7 @@ class Stage(Timed):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Restart(Record):
+class ContainerRestart(Record):
     workload: str
     container: str
     reason: str
@@ -105,7 +105,7 @@ class AfterLoad(Event, Timed):
     may_be_broken: bool = False
     """It was turned away with a status such as 404, which is no sign of a rate limit or an ended login."""
     log: str = ""
-    restarts: tuple[Restart, ...] = ()
+    restarts: tuple[ContainerRestart, ...] = ()
     writes: WriteCount | None = None
 
 
@@ -159,7 +159,7 @@ class DrillAtRate(Event):
     pods: tuple[Pods, ...] = ()
     has_evicted_several: bool = False
     """They were on one node, as sim prefers it, and no PDB held any back."""
-    restarts: tuple[Restart, ...] = ()
+    restarts: tuple[ContainerRestart, ...] = ()
     evidence: str = ""
     """How the flow still failed long after the load; empty if it worked again."""
     overloaded: Stage | None = None

@@ -9,7 +9,7 @@ from typing import Any
 from sim.history import Observation
 from sim.servers.discovered.usage_access import Waits
 from sim.verify.events import operations as ops
-from sim.verify.events.common import HttpAnswer
+from sim.verify.events.common import HttpOutcome
 from sim.verify.events.event import Event, Record
 
 RouteName = tuple[str, int, str]
@@ -17,7 +17,7 @@ RouteName = tuple[str, int, str]
 
 
 @dataclass(frozen=True, kw_only=True)
-class Sample(Event):
+class AvailabilitySample(Event):
     """Whether a workload answered at one moment of a drill."""
 
     op = ops.SAMPLE
@@ -38,14 +38,14 @@ class Depends(Event):
 
 
 @dataclass(frozen=True, kw_only=True)
-class RouteTried(Event, HttpAnswer):
+class RouteTried(Event, HttpOutcome):
     """A path of a Service before the drills; OK if it is requested during them."""
 
     op = ops.ROUTE
 
 
 @dataclass(frozen=True, kw_only=True)
-class Request(Event, HttpAnswer):
+class ServiceRequest(Event, HttpOutcome):
     """A GET request to a Service, at the time when it was sent."""
 
     op = ops.REQUEST
@@ -63,7 +63,7 @@ class Request(Event, HttpAnswer):
 
 
 @dataclass(frozen=True, kw_only=True)
-class FirstAnswer(Event, HttpAnswer):
+class FirstAnswer(Event, HttpOutcome):
     """What a new pod answered as soon as it was Ready."""
 
     op = ops.FIRST_ANSWER
@@ -110,7 +110,7 @@ class Stuck(Event):
     ready: bool
     """They all stayed Ready."""
     pod: str
-    answer: HttpAnswer | None
+    answer: HttpOutcome | None
     """None if it failed by not being Ready, by its ``absence``, or by a ``refused_write``."""
     log: str
     absence: Absence | None = None
@@ -128,7 +128,7 @@ class Stuck(Event):
 
 
 @dataclass(frozen=True, kw_only=True)
-class CutOffPath(HttpAnswer):
+class CutOffPath(HttpOutcome):
     """How a request has ended through the Service, while every pod answered it well."""
 
     is_named: bool

@@ -59,7 +59,7 @@ class Awaited(Event):
 
 
 @dataclass(frozen=True, kw_only=True)
-class HttpAnswer(Record):
+class HttpOutcome(Record):
     """How a GET request has ended."""
 
     port: int

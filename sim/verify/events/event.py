@@ -40,15 +40,15 @@ def copy_of(observation: Observation) -> int:
     return int(observation.detail.get(COPY, FIRST_COPY))
 
 
-class LaneId(NamedTuple):
-    """One drill group on one copy. The turns of a lane follow each other, and those of different lanes overlap."""
+class TrackId(NamedTuple):
+    """One drill group on one copy. The turns of a track follow each other, and those of different tracks overlap."""
 
     copy: int
     drill_group: int
 
 
-def lane_of(observation: Observation) -> LaneId:
-    return LaneId(copy_of(observation), drill_group_of(observation))
+def track_of(observation: Observation) -> TrackId:
+    return TrackId(copy_of(observation), drill_group_of(observation))
 
 
 def inline_if(key: str) -> Mapping[str, _IsRecorded]:
@@ -86,8 +86,8 @@ class Event:
     """The copy of the deployment on which it happened."""
 
     @property
-    def lane(self) -> LaneId:
-        return LaneId(self.copy, self.drill_group)
+    def track(self) -> TrackId:
+        return TrackId(self.copy, self.drill_group)
 
     @property
     def is_ok(self) -> bool:

@@ -24,7 +24,7 @@ class Canary(Event):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Probe(Event):
+class ConnectionProbe(Event):
     """A connection from ``source`` to a port of the target."""
 
     op = ops.PROBE

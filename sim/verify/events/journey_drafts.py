@@ -25,7 +25,7 @@ class DraftRequest(Record):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Draft(Record):
+class JourneyDraft(Record):
     """``page`` is the path of the document or the form that it follows. The last request of ``write`` is the write."""
 
     name: str
@@ -41,4 +41,4 @@ class JourneyDrafted(Event):
 
     op = ops.JOURNEY_DRAFT
 
-    draft: Draft
+    draft: JourneyDraft

@@ -15,7 +15,7 @@ STOPPED_BY_KUBELET = frozenset({0, 137, 143})
 """The exit codes of a container that the kubelet has stopped, as after a failed liveness probe."""
 
 
-class Change(StrEnum):
+class PodTransition(StrEnum):
     CREATED = "created"
     READY = "ready"
     UNREADY = "unready"
@@ -37,7 +37,7 @@ class PodChange(Event):
     op = ops.POD
 
     pod: str
-    change: Change
+    change: PodTransition
 
     @classmethod
     def describes(cls, detail: Mapping[str, Any]) -> bool:
@@ -52,7 +52,7 @@ class PodEnding(PodChange):
 
     @classmethod
     def describes(cls, detail: Mapping[str, Any]) -> bool:
-        return bool(detail["change"] == Change.ENDING)
+        return bool(detail["change"] == PodTransition.ENDING)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -65,7 +65,7 @@ class ContainerStop(PodChange):
 
     @classmethod
     def describes(cls, detail: Mapping[str, Any]) -> bool:
-        return detail["change"] in {Change.STOPPED, Change.KILLED}
+        return detail["change"] in {PodTransition.STOPPED, PodTransition.KILLED}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -75,7 +75,7 @@ class ContainerRestart(PodChange):
 
     @classmethod
     def describes(cls, detail: Mapping[str, Any]) -> bool:
-        return bool(detail["change"] == Change.RESTARTED)
+        return bool(detail["change"] == PodTransition.RESTARTED)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -86,7 +86,7 @@ class LivenessFailure(PodChange):
 
     @classmethod
     def describes(cls, detail: Mapping[str, Any]) -> bool:
-        return bool(detail["change"] == Change.LIVENESS_FAILED)
+        return bool(detail["change"] == PodTransition.LIVENESS_FAILED)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -95,4 +95,4 @@ class LivenessKill(PodChange):
 
     @classmethod
     def describes(cls, detail: Mapping[str, Any]) -> bool:
-        return bool(detail["change"] == Change.LIVENESS_KILL)
+        return bool(detail["change"] == PodTransition.LIVENESS_KILL)

@@ -7,11 +7,11 @@ from enum import StrEnum
 
 from sim.not_checked import NotChecked
 from sim.verify.events import operations as ops
-from sim.verify.events.common import HttpAnswer, Timed
+from sim.verify.events.common import HttpOutcome, Timed
 from sim.verify.events.event import Event
 
 
-class Source(StrEnum):
+class RouteSource(StrEnum):
     URL = "url"
     INGRESS = "ingress"
     GUESS = "guess"
@@ -19,7 +19,7 @@ class Source(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Reply(HttpAnswer):
+class Reply(HttpOutcome):
     host: str
     pod: str = ""
     """Empty if the request went through the Service."""
@@ -31,7 +31,7 @@ class RouteChecked(Event, Timed):
 
     op = ops.ROUTE_CHECKED
 
-    source: Source
+    source: RouteSource
     name: str
     """Its host and path, as they are written."""
     service: str = ""

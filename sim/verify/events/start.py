@@ -32,7 +32,7 @@ class LeftOut(Event):
     what: str
     why: str
     owed: bool
-    """Unless the step has other evidence, it is UNKNOWN."""
+    """The stored key for "needs evidence". Unless the step has other evidence, it is UNKNOWN."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -143,7 +143,7 @@ class Start(Awaited):
 
 
 @dataclass(frozen=True, kw_only=True)
-class ServicePort(Event):
+class ServicePortCheck(Event):
     """Whether a port of a Service accepts a connection."""
 
     op = ops.SERVICE_PORT

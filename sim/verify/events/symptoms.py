@@ -14,7 +14,7 @@ QUIET_DURATION_S = 8.0
 """Requests have stopped failing once none has for this long."""
 
 
-class Kind(StrEnum):
+class SymptomKind(StrEnum):
     EXIT = "exit"
     """A container that should run for good has ended by itself, or by SIGKILL."""
     PROBE_KILL = "probe-kill"
@@ -36,7 +36,7 @@ class Symptom(Event):
 
     op = ops.SYMPTOM
 
-    kind: Kind
+    kind: SymptomKind
     duration_s: float = 0.0
     lasts: bool = False
     """It was still so when the run ended, although sim had waited for it."""

@@ -8,7 +8,7 @@ from enum import StrEnum
 from sim.history import Outcome
 from sim.verdict import Fidelity
 from sim.verify.events import operations as ops
-from sim.verify.events.common import HttpAnswer, NotReady, Timed
+from sim.verify.events.common import HttpOutcome, NotReady, Timed
 from sim.verify.events.event import Event, Record, inline_for
 
 
@@ -97,7 +97,7 @@ class ServiceGap(Event, Timed):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Login(Event):
+class LoginAttempt(Event):
     """A login with one account. FAILED if it was rejected; UNSURE without an answer."""
 
     op = ops.LOGIN
@@ -148,7 +148,7 @@ class DataRead(Event):
 
 
 @dataclass(frozen=True, kw_only=True)
-class FailingAnswer(HttpAnswer, Timed):
+class FailingAnswer(HttpOutcome, Timed):
     pod: str
     log: str
     after_s: float

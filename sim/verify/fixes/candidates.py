@@ -134,14 +134,14 @@ def candidate_for(
     if object_id is None:
         return None
     if operator_of(object_id) and result.rule.step not in STATIC_STEPS:  # the fixes edit pod templates
-        return _advice(result, result.mend)
+        return _advice(result, result.fix)
     is_throwaway = is_beside_others and unit.is_for_development
     try:
         change = FIXES[result.rule.name](Finding(result, object_id, unit.inventory, start_failure, is_throwaway))
     except NoPatchError as advice:
-        return _advice(result, str(advice) or result.mend)
+        return _advice(result, str(advice) or result.fix)
     except (AttributeError, LookupError, TypeError, ValueError):  # an object of a shape that an API server rejects
-        return _advice(result, result.mend)
+        return _advice(result, result.fix)
     if change is None or not change.edits:
         return None
     return _place(result, with_deployment_costs(change, unit.inventory), unit, tree)

@@ -96,7 +96,7 @@ class Finding:
         for workload in self.inventory.workloads:
             if workload.id == self.object_id:
                 return workload
-        raise NoPatchError(self.result.mend)
+        raise NoPatchError(self.result.fix)
 
     @property
     def servers(self) -> list[Server]:
@@ -106,7 +106,7 @@ class Finding:
     def server(self) -> Server:
         """The one server that the workload runs. Raises NoPatchError if it runs none, or several."""
         if len(self.servers) != 1:
-            raise NoPatchError(self.result.mend)
+            raise NoPatchError(self.result.fix)
         return self.servers[0]
 
     def set(self, path: FieldPath, value: Any, *, suits_all: bool = False) -> Edit:

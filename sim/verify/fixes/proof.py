@@ -26,8 +26,8 @@ from sim.verify.fixes.sharing import Neighbours, keep_to_own_units
 from sim.verify.fixes.side_effects import intended_objects, side_effect
 from sim.verify.fixes.tree import Tree
 from sim.verify.fixes.trial import (
+    FixTrial,
     ResultKey,
-    Trial,
     conclude,
     error_keys,
     live_fault,
@@ -44,7 +44,7 @@ from sim.verify.upgrade.sides import Upgrade
 
 _MAX_ROUNDS = 3
 """A fix can bring another finding to light: a Service gets pods, and then its port is wrong."""
-_RunTrial = Callable[[Sequence[Candidate]], Trial]
+_RunTrial = Callable[[Sequence[Candidate]], FixTrial]
 
 
 class Prover:
@@ -138,7 +138,7 @@ class Prover:
         return not others or any(self._tree.as_given(unit.name) == deployed.name for unit, _ in candidate.changes)
 
     def _further_candidates(
-        self, findings: Sequence[Result], trial: Trial, earlier: Sequence[Candidate]
+        self, findings: Sequence[Result], trial: FixTrial, earlier: Sequence[Candidate]
     ) -> list[Candidate]:
         """The candidates for findings that appear once the ``earlier`` ones are in the copy."""
         applied = _kept(earlier)
@@ -186,7 +186,7 @@ class Prover:
         for unit in self._tree.neighbours():
             if unit.name not in old_errors:
                 continue
-            errors = Trial([unit], self._audit(unit)).errors_beside(old_errors[unit.name])
+            errors = FixTrial([unit], self._audit(unit)).errors_beside(old_errors[unit.name])
             for candidate, units in sharing.items():
                 if errors and any(shared.name == unit.name for shared in units):
                     candidate.withdraw(f"It causes a new error in {unit.name}, {_describe_error(errors[0])}")
@@ -222,11 +222,11 @@ class Prover:
         candidates: Sequence[Candidate],
         run: _RunTrial,
         old_errors: Collection[ResultKey],
-        fault_of: Callable[[Candidate, Trial], str],
+        fault_of: Callable[[Candidate, FixTrial], str],
         *,
         repeat: bool = True,
         excused: Collection[str] = (),
-    ) -> Trial | None:
+    ) -> FixTrial | None:
         """Withdraws candidates until a trial finds no fault with the rest. Returns that; None if none is left.
 
         Without ``repeat``, a candidate that only had no effect costs no further trial. New errors of the ``excused``
@@ -295,7 +295,7 @@ class Prover:
     def _file_patch(self, file: Path, text: str) -> str:
         return file_patch(self._tree.name_of(file), self._tree.original(file), text)
 
-    def _run(self, candidates: Sequence[Candidate], steps: tuple[Step, ...]) -> Trial:
+    def _run(self, candidates: Sequence[Candidate], steps: tuple[Step, ...]) -> FixTrial:
         """Verifies the copy with these candidates in it."""
         self._tree.write(self._texts(candidates))
         copy = self._verification(self._tree.units(), steps)
@@ -303,7 +303,7 @@ class Prover:
 
     def _run_with_upgrade(
         self, candidates: Sequence[Candidate], steps: tuple[Step, ...], drills: tuple[str, ...]
-    ) -> Trial:
+    ) -> FixTrial:
         """Verifies the copy on an empty cluster. Then upgrades the user's version, which has started on another."""
         from sim.verify.steps.head_start import with_head_start  # noqa: PLC0415 - slow to load
 
@@ -322,9 +322,9 @@ class Prover:
                 list(run_steps(replace(old, hooks=replace(old.hooks, after_last_step=upgrade.run_upgrade))))
         return self._trial(new, [upgrade.added_to(run) for run in runs])
 
-    def _trial(self, copy: Verification, runs: Sequence[StepRun]) -> Trial:
+    def _trial(self, copy: Verification, runs: Sequence[StepRun]) -> FixTrial:
         results = [result for run in settled(runs) for result in run.results]
-        return Trial(copy.units, redacted_results(results))
+        return FixTrial(copy.units, redacted_results(results))
 
     def _verification(
         self, units: Sequence[Unit], steps: tuple[Step, ...], label: str = "proving the fixes"

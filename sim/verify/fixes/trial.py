@@ -19,7 +19,7 @@ ResultKey = tuple[str, str, str]
 
 
 @dataclass(frozen=True, slots=True)
-class Trial:
+class FixTrial:
     """The copy of the manifests with some candidates in it, and what the steps have found there."""
 
     units: Sequence[Unit]
@@ -56,7 +56,7 @@ def measured_findings(candidate: Candidate) -> list[Result]:
     return [finding for finding in candidate.findings if finding.rule.step not in STATIC_STEPS]
 
 
-def static_fault(candidate: Candidate, trial: Trial) -> str:
+def static_fault(candidate: Candidate, trial: FixTrial) -> str:
     """Why steps 1 and 2 do not confirm the candidate; empty if they do."""
     for result in trial.results:
         if result.rule == unfinished(result.rule.step):
@@ -85,7 +85,7 @@ def _is_overridden(edit: Edit, objects: Objects) -> bool:
     return edit.verb is not Verb.REMOVE and not is_list_item and value is None
 
 
-def live_fault(candidate: Candidate, trial: Trial) -> str:
+def live_fault(candidate: Candidate, trial: FixTrial) -> str:
     """Says which of its measured findings remains, and notes all such in the candidate; empty if none does."""
     failures = trial.failures
     candidate.after = [failures[finding.key] for finding in measured_findings(candidate) if finding.key in failures]

@@ -15,7 +15,7 @@ from sim.verify.fixes.candidates import Candidate
 from sim.verify.fixes.change import Change
 from sim.verify.fixes.costs import restarted_servers, restarted_workloads
 
-_MOST_TELLING_FIRST = (LOSES_DATA.name, STALLS.name, REJECTED.name)
+_MOST_SIGNIFICANT_FIRST = (LOSES_DATA.name, STALLS.name, REJECTED.name)
 
 
 class UpgradeOutcome:
@@ -48,7 +48,7 @@ class UpgradeOutcome:
     def own_results(self) -> list[Result]:
         """The decided results on what it edits or restarts, the most telling first."""
         own = [result for result in self._on_own_subjects() if result.status is not Status.UNKNOWN]
-        return [result for name in _MOST_TELLING_FIRST for result in own if result.rule.name == name]
+        return [result for name in _MOST_SIGNIFICANT_FIRST for result in own if result.rule.name == name]
 
     def measured_costs(self) -> Iterator[str]:
         """A sentence for each failure that does not withdraw it, and that its cost does not have yet."""

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import cached_property
 
-from sim.manifests.discover.clusters import Cluster, clusters_of
+from sim.manifests.discover.clusters import ServerCluster, clusters_of
 from sim.manifests.discover.connections.dependencies import dependencies, is_program, likely_dependencies, reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, Workload
@@ -76,7 +76,7 @@ class Relations:
         return needs
 
     @cached_property
-    def clusters(self) -> list[Cluster]:
+    def clusters(self) -> list[ServerCluster]:
         return clusters_of(self.inventory)
 
     @cached_property

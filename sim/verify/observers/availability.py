@@ -15,15 +15,15 @@ from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.events import operations as ops
-from sim.verify.events.clients import Sample
-from sim.verify.events.start import ServicePort as ServicePortEvent
+from sim.verify.events.clients import AvailabilitySample
+from sim.verify.events.start import ServicePortCheck
 
 _SAMPLE_INTERVAL_S = 0.25
 
 
 def open_ports(platform: Deployed) -> set[tuple[str, int]]:
     """The Service and the number of each port that answered after the start."""
-    attempts = ServicePortEvent.all_in(platform.recorder.observations(ops.STARTS))
+    attempts = ServicePortCheck.all_in(platform.recorder.observations(ops.STARTS))
     return {(attempt.target, attempt.port) for attempt in attempts if attempt.is_ok}
 
 
@@ -62,7 +62,9 @@ def sampling(
                 progress.failure = error.what
                 return
             latency_s = round(recorder.clock.now_s() - began_s, 6)
-            answer = Sample(target=str(workload.id), outcome=outcome_of(not refusal), latency_s=latency_s, left=left)
+            answer = AvailabilitySample(
+                target=str(workload.id), outcome=outcome_of(not refusal), latency_s=latency_s, left=left
+            )
             recorder.record(answer, actor="client")
             if not refusal:
                 progress.confirmed_sent_s.append(began_s)

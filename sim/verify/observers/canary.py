@@ -9,7 +9,7 @@ from sim.cluster.probing.prober import PodProber, full_name
 from sim.cluster.probing.relay import ready_pod
 from sim.cluster.resources import NETWORK_POLICIES, PODS, Object, name_of
 from sim.policies.objects import Protocol
-from sim.stacks.probing.model import Answer, Edge, Question, Reach
+from sim.stacks.probing.model import Edge, ProbeAnswer, ProbeQuestion, Reach
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
@@ -26,11 +26,11 @@ _POLICY_ENFORCEMENT_TIMEOUT_S = 30.0
 _LISTEN = f"import signal, socket; server = socket.create_server(('', {_PORT}), backlog=4096); signal.pause()"
 
 
-def probe_twice(prober: PodProber, edges: Sequence[Edge]) -> list[Answer]:
+def probe_twice(prober: PodProber, edges: Sequence[Edge]) -> list[ProbeAnswer]:
     """Probes each edge. What looks dropped is tried again for longer, since a busy machine also drops packets."""
-    answers = dict(zip(edges, prober.probe(list(map(Question, edges)), PROBE_TIMEOUT_S), strict=True))
+    answers = dict(zip(edges, prober.probe(list(map(ProbeQuestion, edges)), PROBE_TIMEOUT_S), strict=True))
     dropped = [edge for edge, answer in answers.items() if answer.reach is Reach.DROPPED]
-    answers.update(zip(dropped, prober.probe(list(map(Question, dropped)), SECOND_TIMEOUT_S), strict=True))
+    answers.update(zip(dropped, prober.probe(list(map(ProbeQuestion, dropped)), SECOND_TIMEOUT_S), strict=True))
     return [answers[edge] for edge in edges]
 
 
@@ -53,7 +53,7 @@ def try_canary(platform: Deployed, recorder: Recorder, prober: PodProber, source
 
     def await_reach(*, connected: bool) -> Reach:
         return poll(
-            lambda: prober.probe([Question(edge)], PROBE_TIMEOUT_S)[0].reach,
+            lambda: prober.probe([ProbeQuestion(edge)], PROBE_TIMEOUT_S)[0].reach,
             recorder.clock,
             deadline_s=_POLICY_ENFORCEMENT_TIMEOUT_S,
             satisfied=lambda reach: (reach is Reach.CONNECTED) == connected,

@@ -27,7 +27,7 @@ from sim.verify.observers.http.http_requests import (
     outcome_of_answer,
     requesting,
 )
-from sim.verify.observers.http.request_paths import Route
+from sim.verify.observers.http.request_paths import ServicePath
 from sim.verify.observers.journey_drafts.fetching import draft_journeys
 from sim.verify.observers.pod_changes import PodChanges
 from sim.verify.observers.reconnection import Reconnecting
@@ -73,7 +73,7 @@ class Watch:
     reconnecting: Reconnecting
     observers: Sequence[TurnObserver]
     fault_s: float | None = None
-    working: Sequence[Route] = ()
+    working: Sequence[ServicePath] = ()
     hit: Collection[ObjectId] = ()
 
     @contextmanager

@@ -17,11 +17,11 @@ from sim.support.waiting import poll
 from sim.verify.checks.survives.requests import failed, fails_mostly
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events.clients import Request, RouteName, TriedAlone
-from sim.verify.events.event import lane_of
+from sim.verify.events.clients import RouteName, ServiceRequest, TriedAlone
+from sim.verify.events.event import track_of
 from sim.verify.events.journeys import JourneyWrite
 from sim.verify.observers.http.http_requests import ask_pods
-from sim.verify.observers.http.request_paths import Route
+from sim.verify.observers.http.request_paths import ServicePath
 from sim.verify.observers.readiness import is_a_success, is_real
 
 _FORGETS_WITHIN_S = 12.0
@@ -39,7 +39,7 @@ class CollateralWatch:
 
     platform: Deployed
     recorder: Recorder
-    routes: Sequence[Route]
+    routes: Sequence[ServicePath]
     from_s: float
     silence: Callable[[], AbstractContextManager[object]]
     check: Callable[[], None]
@@ -48,7 +48,7 @@ class CollateralWatch:
         """Sends the failing paths alone, and then with the others again. A cache or a fallback would not relapse."""
         since_s = self.from_s - self.recorder.origin_s
         suspects = {program.id: self._suspects(program, since_s) for program in programs}
-        working: Mapping[ObjectId, Sequence[Route]] = {}
+        working: Mapping[ObjectId, Sequence[ServicePath]] = {}
         if any(suspects.values()):
             self.platform.say(f"{self.recorder.part}: sending the failing paths alone")
             with self.silence():
@@ -64,10 +64,10 @@ class CollateralWatch:
             )
         self._await_relapse([route for routes in working.values() for route in routes])
 
-    def _real_routes(self, program: Workload) -> list[Route]:
+    def _real_routes(self, program: Workload) -> list[ServicePath]:
         return [route for route in self.routes if route.leads_to(program) and is_real(route)]
 
-    def _suspects(self, program: Workload, since_s: float) -> list[Route]:
+    def _suspects(self, program: Workload, since_s: float) -> list[ServicePath]:
         """Its failing paths, if another request may be the cause. The likeliest to be innocent comes first."""
         sent = self._requests([route for route in self.routes if route.leads_to(program)], since_s)
         failures = {route: failed(requests) for route, requests in sent.items() if fails_mostly(requests)}
@@ -77,14 +77,14 @@ class CollateralWatch:
         if first in suspects and (is_explained or (len(failures) == 1 and not self._has_a_journey_failed(since_s))):
             suspects.remove(first)
 
-        def signs_of_innocence(route: Route) -> tuple[int, bool, float]:
+        def signs_of_innocence(route: ServicePath) -> tuple[int, bool, float]:
             own = failures[route]
             return len(sent[route]) - len(own), all(request.status in _OF_A_PROXY for request in own), own[0].t_s
 
         return sorted(suspects, key=signs_of_innocence, reverse=True)
 
-    def _requests(self, routes: Sequence[Route], since_s: float) -> dict[Route, list[Request]]:
-        requests = sorted(Request.all_in(self._since(since_s)), key=lambda request: request.t_s)
+    def _requests(self, routes: Sequence[ServicePath], since_s: float) -> dict[ServicePath, list[ServiceRequest]]:
+        requests = sorted(ServiceRequest.all_in(self._since(since_s)), key=lambda request: request.t_s)
         return {route: [request for request in requests if request.route == _name(route)] for route in routes}
 
     def _has_a_journey_failed(self, since_s: float) -> bool:
@@ -92,13 +92,13 @@ class CollateralWatch:
 
     def _since(self, since_s: float) -> list[Observation]:
         own = self.recorder.observations(self.recorder.part)
-        return [seen for seen in own if seen.t_s >= since_s and lane_of(seen) == self.recorder.lane]
+        return [seen for seen in own if seen.t_s >= since_s and track_of(seen) == self.recorder.track]
 
     def _try_alone(
-        self, programs: Sequence[Workload], suspects: Mapping[ObjectId, Sequence[Route]]
-    ) -> dict[ObjectId, list[Route]]:
+        self, programs: Sequence[Workload], suspects: Mapping[ObjectId, Sequence[ServicePath]]
+    ) -> dict[ObjectId, list[ServicePath]]:
         """The first path that fails ends a program's trial: it may have done the same harm again."""
-        working: dict[ObjectId, list[Route]] = {}
+        working: dict[ObjectId, list[ServicePath]] = {}
 
         def try_those_left() -> bool:
             self.check()
@@ -110,12 +110,12 @@ class CollateralWatch:
         poll(try_those_left, self.recorder.clock, deadline_s=_FORGETS_WITHIN_S, poll_s=_POLL_S)
         return working
 
-    def _works(self, program: Workload, route: Route) -> bool:
+    def _works(self, program: Workload, route: ServicePath) -> bool:
         pods = [(program, pod) for pod in self.platform.view.pods(program) if is_running(pod) and not is_ending(pod)]
         rounds = (ask_pods(self.platform, pods, [route]) for _ in range(_ANSWERS_IN_A_ROW))
         return all(answers and all(is_a_success(answer) for *_, answer in answers) for answers in rounds)
 
-    def _await_relapse(self, routes: Sequence[Route]) -> None:
+    def _await_relapse(self, routes: Sequence[ServicePath]) -> None:
         since_s = self.recorder.elapsed_s()
 
         def have_relapsed() -> bool:
@@ -126,9 +126,9 @@ class CollateralWatch:
             poll(have_relapsed, self.recorder.clock, deadline_s=_FAILS_AGAIN_WITHIN_S, poll_s=_POLL_S)
 
 
-def _name(route: Route) -> RouteName:
+def _name(route: ServicePath) -> RouteName:
     return str(route.service.id), route.port.number, route.path
 
 
-def _names(routes: Sequence[Route]) -> tuple[RouteName, ...]:
+def _names(routes: Sequence[ServicePath]) -> tuple[RouteName, ...]:
     return tuple(map(_name, routes))

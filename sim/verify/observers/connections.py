@@ -18,9 +18,9 @@ from sim.verify.events.connections import Connected
 from sim.verify.observers.duties import count_pods
 from sim.verify.observers.servers.server_data import usage_of
 from sim.verify.observers.sessions import (
-    Link,
     Links,
     Pair,
+    PodSession,
     ask_each,
     by_pair,
     client_pods,
@@ -96,7 +96,7 @@ class Connections:
             for address in sorted(clients.keys() & addresses):
                 self._record((clients[address].program.id, server_id), ())
 
-    def _record(self, pair: Pair, consumers: Sequence[Link]) -> None:
+    def _record(self, pair: Pair, consumers: Sequence[PodSession]) -> None:
         is_consumer = bool(consumers)
         if (pair, is_consumer) in self._recorded or (pair, True) in self._recorded:
             return

@@ -11,7 +11,7 @@ from typing import TypeVar
 from sim.errors import RigError, SimError
 from sim.history import History, Outcome
 from sim.manifests.discover.model import Server, Workload
-from sim.servers.discovered.usage import Role
+from sim.servers.discovered.usage import LocationRole
 from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
@@ -92,7 +92,7 @@ def _answer(platform: Deployed, ask: Callable[[], _T]) -> _T:
 
 
 def _having(ids: Collection[str], counts: Counts) -> tuple[DataPlace, ...]:
-    stores = (place for place in sorted(counts) if place.location.role is Role.STORED)
+    stores = (place for place in sorted(counts) if place.location.role is LocationRole.STORED)
     return tuple(place for place in stores if all(counts[place][entry_id] for entry_id in ids))
 
 
@@ -140,4 +140,4 @@ def _filled_directories(platform: Deployed, program: Workload) -> set[str]:
         raise RigError(f"The files of {program.name} could not be listed.")
     files = (file for snapshot in snapshots.values() for file in snapshot.files.values())
     on_pvcs = (file for file in files if file.volume and file.volume.claim)
-    return {f"directory {file.directory}" for file in on_pvcs if file.role is Role.STORED}
+    return {f"directory {file.directory}" for file in on_pvcs if file.role is LocationRole.STORED}

@@ -8,16 +8,16 @@ from dataclasses import dataclass, field
 from sim.cluster.inspection.pod_status import run_of
 from sim.cluster.resources import Object, uid_of
 from sim.manifests.discover.model import Server, Workload
-from sim.servers.discovered.usage_access import Session, Waits
+from sim.servers.discovered.usage_access import ClientSession, Waits
 from sim.verify.events.clients import Absence
 from sim.verify.observers.polling import MAX_POLL_INTERVAL_S
-from sim.verify.observers.sessions import Link
+from sim.verify.observers.sessions import PodSession
 
 _RECONNECT_MARGIN_S = 15.0
 
 
 @dataclass(frozen=True, slots=True)
-class Absent:
+class AbsentPod:
     """``notices_s``: how long the pod may take to notice a dead connection by its heartbeats, and to open another."""
 
     absence: Absence
@@ -35,12 +35,12 @@ class Duty:
     servers: Sequence[Server]
     waits: Waits
     pod_count: int
-    before: Sequence[Link]
+    before: Sequence[PodSession]
     is_reconnected: bool = False
     _back: set[tuple[str, int]] = field(default_factory=set)
-    _now: Sequence[Link] = ()
+    _now: Sequence[PodSession] = ()
 
-    def note(self, links: Sequence[Link], since_end_s: float) -> None:
+    def note(self, links: Sequence[PodSession], since_end_s: float) -> None:
         """Notes its sessions, so long after the fault has ended. A pod that was back once stays so."""
         earlier = {link.peer for link in self.before}
         self._now = links
@@ -50,7 +50,7 @@ class Duty:
                 self._back.add(run_of(link.client.pod))
                 self.is_reconnected |= is_new
 
-    def _is_fulfilled_by(self, session: Session, since_end_s: float, *, is_new: bool) -> bool:
+    def _is_fulfilled_by(self, session: ClientSession, since_end_s: float, *, is_new: bool) -> bool:
         if self.waits is Waits.JOBS:
             return session.waits is Waits.JOBS
         if self.waits is Waits.NOTIFICATIONS:  # PostgreSQL shows a subscription only until the session's next query
@@ -62,7 +62,7 @@ class Duty:
         missing = [pod for pod in pods if run_of(pod) not in self._back]
         return missing if len(pods) - len(missing) < self.pod_count else []
 
-    def absence_of(self, pod: Object) -> Absent:
+    def absence_of(self, pod: Object) -> AbsentPod:
         before, now = _sessions_of(pod, self.before), _sessions_of(pod, self._now)
         was_busy = bool(before) and not any(session.waits is self.waits for session in before)
         absence = Absence(
@@ -72,16 +72,16 @@ class Duty:
             may_be_busy=self.waits is Waits.JOBS and (was_busy or any(map(is_active, now))),
         )
         heartbeat_s = max(link.session.heartbeat_s for link in self.before)
-        return Absent(absence, 2 * heartbeat_s + _RECONNECT_MARGIN_S)
+        return AbsentPod(absence, 2 * heartbeat_s + _RECONNECT_MARGIN_S)
 
 
-def is_active(session: Session) -> bool:
+def is_active(session: ClientSession) -> bool:
     return session.idle_s is not None and session.idle_s <= MAX_POLL_INTERVAL_S
 
 
-def count_pods(links: Collection[Link]) -> int:
+def count_pods(links: Collection[PodSession]) -> int:
     return len({uid_of(link.client.pod) for link in links})
 
 
-def _sessions_of(pod: Object, links: Sequence[Link]) -> list[Session]:
+def _sessions_of(pod: Object, links: Sequence[PodSession]) -> list[ClientSession]:
     return [link.session for link in links if uid_of(link.client.pod) == uid_of(pod)]

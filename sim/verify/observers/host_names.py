@@ -11,7 +11,7 @@ from sim.cluster.resources import PODS, SERVICES, Object
 from sim.manifests.discover.model import HostReference
 from sim.manifests.pods import Pods
 from sim.policies.objects import Protocol
-from sim.stacks.probing.model import Answer, Edge, Reach
+from sim.stacks.probing.model import Edge, ProbeAnswer, Reach
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.deployment.operators.absent import is_operators_host
@@ -94,7 +94,7 @@ def _is_visible(platform: Deployed, host: HostReference) -> bool:
     return host.service.id.created_in in cluster.namespaces
 
 
-def _edges_to_try(pod: Object, host: HostReference, answer: Answer, cluster_addresses: set[str]) -> list[Edge]:
+def _edges_to_try(pod: Object, host: HostReference, answer: ProbeAnswer, cluster_addresses: set[str]) -> list[Edge]:
     """The TCP connections to those addresses in the resolver's ``answer`` that are in the cluster."""
     if answer.reach is not Reach.CONNECTED or is_udp(host):
         return []
@@ -139,11 +139,11 @@ class _Resolver:
     """Follows a pod's search path. ``silent``: the pods whose queries get no answer, each of which takes seconds."""
 
     prober: PodProber
-    silent: dict[str, Answer] = field(default_factory=dict)
+    silent: dict[str, ProbeAnswer] = field(default_factory=dict)
 
-    def resolve(self, pod: Object, host: str) -> Answer:
+    def resolve(self, pod: Object, host: str) -> ProbeAnswer:
         pod_name = full_name(pod)
-        answer = Answer(Reach.NAME_NOT_FOUND, 0.0)
+        answer = ProbeAnswer(Reach.NAME_NOT_FOUND, 0.0)
         for name in names_to_try(host, self.prober.search_domains(pod_name)):
             answer = self.silent.get(pod_name) or self.prober.resolve(pod_name, name, PROBE_TIMEOUT_S)
             if answer.reach is Reach.DROPPED and pod_name not in self.silent:

@@ -9,14 +9,14 @@ from sim.history import Outcome
 from sim.result import Step
 from sim.support.contention import Contention
 from sim.support.waiting import poll
-from sim.verify.checks.telling_lines import has_lost_a_connection
+from sim.verify.checks.log_excerpts import has_lost_a_connection
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.symptoms.owners import Owner, Owners
 from sim.verify.cluster.symptoms.sightings import Sighting
 from sim.verify.cluster.symptoms.watch import START_DURATION_S, SymptomWatch
 from sim.verify.events.pods import STOPPED_BY_KUBELET
-from sim.verify.events.symptoms import OOM_KILLED, QUIET_DURATION_S, Kind, LastLog, Symptom, WatchEnded
+from sim.verify.events.symptoms import OOM_KILLED, QUIET_DURATION_S, LastLog, Symptom, SymptomKind, WatchEnded
 from sim.verify.observers.http.http_requests import Requests, Routes, requesting
 
 _MIN_UPTIME_S = 20.0
@@ -72,7 +72,7 @@ class _LastLook:
         return owner is not None and owner.subject not in self.given_up
 
     def has_had_its_time(self, trouble: Sighting) -> bool:
-        if trouble.kind is Kind.FAILED and trouble.cause.seen_at_s:
+        if trouble.kind is SymptomKind.FAILED and trouble.cause.seen_at_s:
             return True
         timeout_s = _DEFINITE_TIMEOUT_S if trouble.cause.seen_at_s else _INDEFINITE_TIMEOUT_S
         return self._now_s - trouble.began_s >= timeout_s
@@ -86,7 +86,7 @@ class _LastLook:
         latest: dict[tuple[Owner | None, str], Sighting] = {}
         for sighting in self.watch.sightings:
             is_crash = sighting.exit_code not in STOPPED_BY_KUBELET or sighting.cause.reason == OOM_KILLED
-            if sighting.kind is Kind.EXIT and is_crash and sighting.was_ready and self._matters(sighting):
+            if sighting.kind is SymptomKind.EXIT and is_crash and sighting.was_ready and self._matters(sighting):
                 latest[self.owners.of(sighting.lineage), sighting.cause.container] = sighting
         crashes = [crash for (owner, _), crash in latest.items() if owner not in servers]
         return [crash for crash in crashes if self.watch.uptime_s(crash) < _uptime_to_outlive_s(crash)]
@@ -94,7 +94,7 @@ class _LastLook:
     def _failing_liveness_probes(self) -> Iterator[Sighting]:
         """Yields the failures that the kubelet may yet act on: until now, drills have kept replacing the pods."""
         of_liveness = [sighting for sighting in self.watch.sightings if sighting.probe == "livenessProbe"]
-        kills = [kill for kill in of_liveness if kill.kind is Kind.PROBE_KILL and kill.began_s > self.began_s]
+        kills = [kill for kill in of_liveness if kill.kind is SymptomKind.PROBE_KILL and kill.began_s > self.began_s]
         decided = {self.owners.of(kill.lineage) for kill in kills}
         for failure in of_liveness:
             is_recent = self._now_s - failure.ended_s < failure.probe_spec.get("periodSeconds", 10) + _MARGIN_S
@@ -160,10 +160,10 @@ def _all_sightings(look: _LastLook) -> list[Sighting]:
     platform = look.platform
     sightings = list(look.watch.sightings)
     for trouble in look.watch.troubles():
-        trouble.lasts = trouble.kind is not Kind.FAILED and look.has_had_its_time(trouble)
+        trouble.lasts = trouble.kind is not SymptomKind.FAILED and look.has_had_its_time(trouble)
         if trouble.lasts:
             trouble.log = platform.log_of_sighting(trouble)
-        if trouble.lasts or trouble.kind is not Kind.NOT_STARTED:
+        if trouble.lasts or trouble.kind is not SymptomKind.NOT_STARTED:
             sightings.append(trouble)
     return sightings
 

@@ -18,7 +18,7 @@ _Counts = Counter[tuple[str, str, bool]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Probe:
+class LivenessProbe:
     """The liveness probe of one container in all ``pods``. Its times count from the beginning of the fault.
 
     To restart the container within ``fault_s``, it must have failed for the first time by ``first_failure_s``.
@@ -36,9 +36,9 @@ class LivenessWatch:
     """Events would not do: the kubelet drops some, and has none for a probe that succeeds."""
 
     platform: Deployed
-    probes: Sequence[Probe]
+    probes: Sequence[LivenessProbe]
     _at_first: _Counts | None = None
-    _passing: list[Probe] = field(default_factory=list)
+    _passing: list[LivenessProbe] = field(default_factory=list)
 
     def start(self) -> None:
         """Without this, or without the counters, each probe gets its whole time."""
@@ -63,7 +63,7 @@ class LivenessWatch:
             containers[str(probe.client)].append(probe.container)
         return {client: tuple(names) for client, names in containers.items()}
 
-    def _read_counters(self, probes: Iterable[Probe]) -> _Counts | None:
+    def _read_counters(self, probes: Iterable[LivenessProbe]) -> _Counts | None:
         """None if a kubelet does not answer."""
         counts: _Counts = Counter()
         for node in {pod["spec"]["nodeName"] for probe in probes for pod in probe.pods}:
@@ -80,7 +80,7 @@ class LivenessWatch:
         return counts
 
 
-def _has_only_succeeded(probe: Probe, counts: _Counts) -> bool:
+def _has_only_succeeded(probe: LivenessProbe, counts: _Counts) -> bool:
     uids = list(map(uid_of, probe.pods))
     has_failed = any(counts[uid, probe.container, False] for uid in uids)
     return bool(uids) and not has_failed and all(counts[uid, probe.container, True] for uid in uids)

@@ -18,13 +18,13 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.symptoms.sightings import TIMED_OUT, container_in
 from sim.verify.cluster.view import controller_of, owner_of
 from sim.verify.events.pods import (
-    Change,
     ContainerRestart,
     ContainerStop,
     LivenessFailure,
     LivenessKill,
     PodChange,
     PodEnding,
+    PodTransition,
 )
 
 _SIGKILL = 137
@@ -82,13 +82,13 @@ class PodChanges:
             of_pod = _pod_fields(workload, name_of(pod))
             if uid_of(pod) not in self._pods:
                 self._pods[uid_of(pod)] = _TrackedPod(workload, {"status": {}})
-                self._record(PodChange(**of_pod, change=Change.CREATED))
+                self._record(PodChange(**of_pod, change=PodTransition.CREATED))
             tracked = self._pods[uid_of(pod)]
             for change in self._changes(tracked, pod, of_pod):
                 self._record(change)
             tracked.pod = pod
             if event_type == "DELETED":
-                self._record(PodChange(**of_pod, change=Change.GONE))
+                self._record(PodChange(**of_pod, change=PodTransition.GONE))
                 del self._pods[uid_of(pod)]
 
     def _changes(self, tracked: _TrackedPod, pod: Object, of_pod: _PodFields) -> Iterator[PodChange]:
@@ -96,9 +96,11 @@ class PodChanges:
         if is_ending(pod) and not tracked.ending:
             tracked.ending = pod["metadata"]
             has_pre_stop = any("preStop" in container.get("lifecycle", {}) for container in pod["spec"]["containers"])
-            yield PodEnding(**of_pod, change=Change.ENDING, pre_stop=has_pre_stop)
+            yield PodEnding(**of_pod, change=PodTransition.ENDING, pre_stop=has_pre_stop)
         if not tracked.ending and has_condition(pod, "Ready") != has_condition(tracked.pod, "Ready"):
-            yield PodChange(**of_pod, change=Change.READY if has_condition(pod, "Ready") else Change.UNREADY)
+            yield PodChange(
+                **of_pod, change=PodTransition.READY if has_condition(pod, "Ready") else PodTransition.UNREADY
+            )
         yield from self._container_changes(tracked, pod, of_pod)
 
     def _container_changes(self, tracked: _TrackedPod, pod: Object, of_pod: _PodFields) -> Iterator[PodChange]:
@@ -108,13 +110,13 @@ class PodChanges:
             earlier = before.get(name, {"restartCount": 0, "state": {}})
             if status["restartCount"] > earlier["restartCount"]:
                 exit_code = status.get("lastState", {}).get("terminated", {}).get("exitCode", 0)
-                yield ContainerRestart(**of_pod, change=Change.RESTARTED, container=name, exit_code=exit_code)
+                yield ContainerRestart(**of_pod, change=PodTransition.RESTARTED, container=name, exit_code=exit_code)
             ended = status["state"].get("terminated")
             is_own = self.platform.provided.get(tracked.workload.id, {}).get(name) is not None
             if ended and tracked.ending and is_own and "running" in earlier["state"]:
                 yield ContainerStop(
                     **of_pod,
-                    change=Change.KILLED if _was_killed(ended, tracked.ending) else Change.STOPPED,
+                    change=PodTransition.KILLED if _was_killed(ended, tracked.ending) else PodTransition.STOPPED,
                     container=name,
                     exit_code=ended["exitCode"],
                     grace_s=tracked.ending.get("deletionGracePeriodSeconds", 0),
@@ -134,11 +136,11 @@ class PodChanges:
             of_pod = _pod_fields(tracked.workload, involved["name"])
             container = container_in(event)
             if is_kill:
-                self._record(LivenessKill(**of_pod, change=Change.LIVENESS_KILL, container=container))
+                self._record(LivenessKill(**of_pod, change=PodTransition.LIVENESS_KILL, container=container))
                 return
             failure = LivenessFailure(
                 **of_pod,
-                change=Change.LIVENESS_FAILED,
+                change=PodTransition.LIVENESS_FAILED,
                 container=container,
                 timed_out=bool(TIMED_OUT.search(message)),
                 # What an exec probe prints may hold secrets that sim has not read.

@@ -10,7 +10,7 @@ from datetime import datetime
 from http import HTTPStatus
 
 from sim.cluster.inspection.pod_status import container_statuses, is_ending
-from sim.cluster.probing.http_clients import HttpAnswer
+from sim.cluster.probing.http_clients import RequestOutcome
 from sim.cluster.resources import Object, uid_of
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
@@ -22,7 +22,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.clients import CutOffPath, ReadinessTried
 from sim.verify.observers.http.http_requests import answer_fields, ask_pods, ask_services, outcome_of_answer
-from sim.verify.observers.http.request_paths import Route
+from sim.verify.observers.http.request_paths import ServicePath
 
 _MARGIN_S = 3.0
 _ROUTING_TIMEOUT_S = 5.0
@@ -32,7 +32,7 @@ _ABOUT_ITSELF = re.compile(
 )
 
 
-def is_real(route: Route) -> bool:
+def is_real(route: ServicePath) -> bool:
     """Whether users may request it: it is not for probes or monitoring."""
     return not (route.probe or "metrics" in route.port.name or _ABOUT_ITSELF.search(route.path))
 
@@ -46,7 +46,7 @@ class ReadinessWatch:
 
     platform: Deployed
     recorder: Recorder
-    routes: Sequence[Route]
+    routes: Sequence[ServicePath]
     from_s: float
     max_duration_s: float
     check: Callable[[], None]
@@ -108,10 +108,10 @@ class ReadinessWatch:
         pods = self.platform.view.pods(program)
         return [(program, pod) for pod in pods if pod["status"].get("podIP") and not is_ending(pod)]
 
-    def _real_routes(self, program: Workload) -> list[Route]:
+    def _real_routes(self, program: Workload) -> list[ServicePath]:
         return [route for route in self.routes if route.leads_to(program) and is_real(route)]
 
-    def _working_routes(self, program: Workload) -> list[Route]:
+    def _working_routes(self, program: Workload) -> list[ServicePath]:
         """The real routes that each of its pods answers itself. A redirect may lead to a path that fails."""
         answers = ask_pods(self.platform, self._pods(program), self._real_routes(program))
         failing = {route for _, _, route, answer in answers if not is_a_success(answer)}
@@ -133,10 +133,10 @@ class ReadinessWatch:
         once_s = sum(probe_number(container, READINESS, key) for key in ("periodSeconds", "timeoutSeconds"))
         return bool(self._probe_routes(program, container)) or self._await(has_failed, once_s)
 
-    def _probe_routes(self, program: Workload, container: Container) -> list[Route]:
+    def _probe_routes(self, program: Workload, container: Container) -> list[ServicePath]:
         return [route for route in self.routes if route.leads_to(program) and _is_probe(route, program, container)]
 
-    def _ask_probe(self, program: Workload, container: Container) -> list[HttpAnswer]:
+    def _ask_probe(self, program: Workload, container: Container) -> list[RequestOutcome]:
         routes = self._probe_routes(program, container)[:1]
         return [answer for *_, answer in ask_pods(self.platform, self._pods(program), routes)]
 
@@ -162,17 +162,17 @@ class ReadinessWatch:
         ends_s = self.from_s + within_s + _MARGIN_S if within_s + _MARGIN_S <= self.max_duration_s else self.from_s
         return poll(holds, self.recorder.clock, deadline_s=ends_s - self.recorder.clock.now_s(), poll_s=_POLL_S)
 
-    def _await_failures_of_services(self, routes: Sequence[Route]) -> list[tuple[Route, HttpAnswer]]:
+    def _await_failures_of_services(self, routes: Sequence[ServicePath]) -> list[tuple[ServicePath, RequestOutcome]]:
         """The routes that get no answer through their Service, once kube-proxy has followed the pods."""
 
-        def unanswered() -> list[tuple[Route, HttpAnswer]]:
+        def unanswered() -> list[tuple[ServicePath, RequestOutcome]]:
             answers = ask_services(self.platform, routes)
             return [(route, answer) for route, answer in answers if answer.failure and not answer.status]
 
         return poll(unanswered, self.recorder.clock, deadline_s=_ROUTING_TIMEOUT_S, poll_s=_POLL_S)
 
 
-def is_a_success(answer: HttpAnswer) -> bool:
+def is_a_success(answer: RequestOutcome) -> bool:
     return not answer.failure and HTTPStatus.OK <= answer.status < HTTPStatus.MULTIPLE_CHOICES
 
 
@@ -180,7 +180,7 @@ def _is_ready(pod: Object, container: Container) -> bool:
     return bool(container_statuses(pod).get(container.name, {}).get("ready"))
 
 
-def _is_probe(route: Route, program: Workload, container: Container) -> bool:
+def _is_probe(route: ServicePath, program: Workload, container: Container) -> bool:
     """Whether the route is the request of that container's readiness probe."""
     http_get = at(container.spec, READINESS, "httpGet")
     port = at(http_get, "port")

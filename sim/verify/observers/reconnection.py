@@ -18,10 +18,10 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
 from sim.verify.cluster.shared_nodes import NodeUse
 from sim.verify.events.clients import Stuck, WorksAgain
-from sim.verify.events.common import HttpAnswer
-from sim.verify.observers.duties import Absent
+from sim.verify.events.common import HttpOutcome
+from sim.verify.observers.duties import AbsentPod
 from sim.verify.observers.http.http_requests import answer_fields, ask_pods, outcome_of_answer
-from sim.verify.observers.http.request_paths import Route
+from sim.verify.observers.http.request_paths import ServicePath
 from sim.verify.observers.workers import Workers
 
 RECONNECT_TIMEOUT_S = 60.0
@@ -41,8 +41,8 @@ class _FailingPod:
 
     workload: Workload
     pod: Object
-    answer: HttpAnswer | None
-    absent: Absent | None = None
+    answer: HttpOutcome | None
+    absent: AbsentPod | None = None
 
 
 _FailingByProgram = dict[ObjectId, list[_FailingPod]]
@@ -67,7 +67,11 @@ class Reconnecting:
         }
 
     def await_programs(
-        self, recorder: Recorder, workloads: Sequence[Workload], routes: Sequence[Route], down: Collection[ObjectId]
+        self,
+        recorder: Recorder,
+        workloads: Sequence[Workload],
+        routes: Sequence[ServicePath],
+        down: Collection[ObjectId],
     ) -> None:
         """Waits for each failing program, restarts those that stay so, and records those that work.
 
@@ -93,7 +97,7 @@ class Reconnecting:
             if works and any(route.leads_to(program) for route in routes):
                 recorder.record(WorksAgain(target=str(program.id), outcome=Outcome.OK))
 
-    def _failing_pods(self, programs: Sequence[Workload], routes: Sequence[Route]) -> _FailingByProgram:
+    def _failing_pods(self, programs: Sequence[Workload], routes: Sequence[ServicePath]) -> _FailingByProgram:
         """The running pods that have stopped being Ready, that fail a request, or that a server misses."""
         running = [
             (program, pod) for program in programs for pod in self.platform.view.pods(program) if is_running(pod)
@@ -108,10 +112,10 @@ class Reconnecting:
         # In reverse, so that a pod's first failed request is the one that stays.
         for workload, pod, route, answer in reversed(ask_pods(self.platform, pods, routes)):
             if outcome_of_answer(answer) is Outcome.FAILED:
-                by_uid[uid_of(pod)] = _FailingPod(workload, pod, HttpAnswer(**answer_fields(route, answer)))
+                by_uid[uid_of(pod)] = _FailingPod(workload, pod, HttpOutcome(**answer_fields(route, answer)))
         return _by_program(by_uid.values())
 
-    def _await_recovery(self, failing: _FailingByProgram, routes: Sequence[Route]) -> list[Sequence[_FailingPod]]:
+    def _await_recovery(self, failing: _FailingByProgram, routes: Sequence[ServicePath]) -> list[Sequence[_FailingPod]]:
         """Waits for the failing pods, and returns those of each program that do not recover.
 
         They fail each time they are asked, in one run of their containers, for as long as they may.
@@ -152,7 +156,7 @@ class Reconnecting:
         return reconnect_timeout_s(workload, absent.notices_s if absent else 0.0)
 
     def _restart_and_record(
-        self, recorder: Recorder, stuck: Sequence[Sequence[_FailingPod]], routes: Sequence[Route], after_s: float
+        self, recorder: Recorder, stuck: Sequence[Sequence[_FailingPod]], routes: Sequence[ServicePath], after_s: float
     ) -> None:
         """Restarts the stuck pods, and records for each program whether that has helped.
 
@@ -167,7 +171,7 @@ class Reconnecting:
             recorder.record(replace(event, outcome=outcome))
             self.stuck.add(program_id)
 
-    def _restart(self, stuck: Sequence[Sequence[_FailingPod]], routes: Sequence[Route]) -> set[ObjectId]:
+    def _restart(self, stuck: Sequence[Sequence[_FailingPod]], routes: Sequence[ServicePath]) -> set[ObjectId]:
         """Deletes the stuck pods, and returns the programs that work with their new ones."""
         programs = [failures[0].workload for failures in stuck]
         ready = replace_pods(self.platform, programs, [failure.pod for failures in stuck for failure in failures])

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from http import HTTPStatus
 
-from sim.cluster.probing.http_clients import HttpAnswer
+from sim.cluster.probing.http_clients import RequestOutcome
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import likely_dependencies
@@ -17,13 +17,13 @@ from sim.manifests.discover.model import Server, Workload
 from sim.report.printable import printable
 from sim.servers.discovered.container import text_of
 from sim.servers.discovered.usage_access import Rejection, UsageAccess
-from sim.verify.checks.telling_lines import error_lines
+from sim.verify.checks.log_excerpts import error_lines
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.connections import ClientRefused
 from sim.verify.events.journeys import JourneyTried
 from sim.verify.observers.http.http_requests import ask_services
-from sim.verify.observers.http.request_paths import Route
+from sim.verify.observers.http.request_paths import ServicePath
 from sim.verify.observers.rejected_logins import doubt_about_account, probes_with_its_tools
 from sim.verify.observers.servers.server_data import access_to_pod, recent_log
 from sim.verify.observers.sessions import ask_each, client_pods, links_at
@@ -38,7 +38,7 @@ class _FailingClient:
 
     program: Workload
     last_error: str
-    routes: Sequence[Route]
+    routes: Sequence[ServicePath]
     servers: Sequence[Server]
 
     def has_logged(self, pattern: str, server: Server) -> bool:
@@ -47,7 +47,9 @@ class _FailingClient:
         return bool(is_only_one and pattern and re.search(pattern, self.last_error))
 
 
-def record_refused_clients(platform: Deployed, recorder: Recorder, answers: Mapping[Route, HttpAnswer]) -> None:
+def record_refused_clients(
+    platform: Deployed, recorder: Recorder, answers: Mapping[ServicePath, RequestOutcome]
+) -> None:
     """Asks only servers that sim has deployed. ``answers``: the routes' latest."""
     if not platform.cluster.capabilities.deploys_workloads:
         return
@@ -66,7 +68,7 @@ def record_refused_clients(platform: Deployed, recorder: Recorder, answers: Mapp
             recorder.record(refusal)
 
 
-def _failing_clients(platform: Deployed, answers: Mapping[Route, HttpAnswer]) -> Iterator[_FailingClient]:
+def _failing_clients(platform: Deployed, answers: Mapping[ServicePath, RequestOutcome]) -> Iterator[_FailingClient]:
     culprits = {journey.culprit: journey.log for journey in JourneyTried.all_in(tuple(platform.recorder.history))}
     broken = [route for route, answer in answers.items() if answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR]
     needs = likely_dependencies(platform.inventory)
@@ -85,7 +87,9 @@ def _refusals(
     has_sessions = any(links_at(platform, [server]).values())
     rejections = [] if has_sessions else _rejections(platform, server, usage, clients)
     pods = client_pods(platform)
-    told = {pods[rejection.address].program.id: rejection.text for rejection in rejections if rejection.address in pods}
+    rejection_texts = {
+        pods[rejection.address].program.id: rejection.text for rejection in rejections if rejection.address in pods
+    }
     for client in clients:
         refused = ClientRefused(
             target=str(server.workload.id),
@@ -97,8 +101,8 @@ def _refusals(
         )
         if client.has_logged(usage.missing_schema_text, server):
             yield replace(refused, is_login=False)
-        elif told.get(client.program.id) and not probes_with_its_tools(client.program, server):
-            yield replace(refused, message=printable(told[client.program.id]))
+        elif rejection_texts.get(client.program.id) and not probes_with_its_tools(client.program, server):
+            yield replace(refused, message=printable(rejection_texts[client.program.id]))
         elif not has_sessions and client.has_logged(usage.rejection_text, server):
             yield refused
 

@@ -141,8 +141,8 @@ class RejectedLogins:
         answers = ask_each(servers, ask)
         for server in servers:
             of_pods = answers.get(server.workload.id, ())
-            self._note(server, clients, "server", [rejection for told in of_pods for rejection in told.known])
-            if any(told.may_be_more for told in of_pods):
+            self._note(server, clients, "server", [rejection for of_pod in of_pods for rejection in of_pod.known])
+            if any(of_pod.may_be_more for of_pod in of_pods):
                 for address, client in clients.items():
                     if server.workload.id in self.needs.get(client.program.id, ()):
                         self._note(server, clients, "log", list(_rejections_in(log_of(address), address, server)))

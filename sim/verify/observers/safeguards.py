@@ -14,7 +14,7 @@ from sim.history import History, Outcome
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.rollout import is_rolled_out
-from sim.verify.cluster.view import View
+from sim.verify.cluster.view import WorkloadView
 from sim.verify.observers.availability import answering_port, sampling
 
 MAX_BATCH_SHARE = 0.25
@@ -22,7 +22,7 @@ _ERROR_RATE_WINDOW_S = 15.0
 _T = TypeVar("_T")
 
 
-def why_skipped(view: View, workload: Workload) -> str:
+def why_skipped(view: WorkloadView, workload: Workload) -> str:
     """Why sim neither disrupts it, writes to it nor adds a container to its pods; empty if it may."""
     controller = view.controller(workload)
     if NEVER in map(label_of, (controller, *view.pods(workload))):
@@ -51,7 +51,7 @@ def split_into_batches(items: Sequence[_T], of_all: int, pdbs_of: Callable[[_T],
     return batches
 
 
-def unhealthy(view: View, workloads: Sequence[Workload]) -> list[Workload]:
+def unhealthy(view: WorkloadView, workloads: Sequence[Workload]) -> list[Workload]:
     """The workloads that lack a ready pod, or are in the middle of a rollout."""
     return [workload for workload in workloads if not is_rolled_out(view, workload)]
 

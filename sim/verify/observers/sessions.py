@@ -16,7 +16,7 @@ from sim.cluster.resources import Object
 from sim.errors import SimError
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.discovered.persistence import expecting_known_answers
-from sim.servers.discovered.usage_access import PodAccess, Session
+from sim.servers.discovered.usage_access import ClientSession, PodAccess
 from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events import operations as ops
@@ -47,18 +47,18 @@ class ClientPod:
 
 
 @dataclass(frozen=True, slots=True)
-class Link:
+class PodSession:
     """A session of a program's pod."""
 
     client: ClientPod
-    session: Session
+    session: ClientSession
 
     @property
     def peer(self) -> tuple[str, int]:
         return self.session.address, self.session.port
 
 
-Links = Mapping[ObjectId, Sequence[Link]]
+Links = Mapping[ObjectId, Sequence[PodSession]]
 """By server. One that has not answered is left out."""
 Pair = tuple[ObjectId, ObjectId]
 """A program and a server."""
@@ -105,14 +105,14 @@ def client_pods(platform: Deployed) -> dict[str, ClientPod]:
 def links_at(platform: Deployed, servers: Collection[Server]) -> Links:
     """The programs' sessions on all pods of each server. A server with a pod that is not Ready is not asked."""
 
-    def sessions_of(server: Server) -> list[Session]:
+    def sessions_of(server: Server) -> list[ClientSession]:
         return [session for pod in pods_of(platform, server) for session in usage_of(server).sessions(pod)]
 
     answers = ask_each((server for server in servers if platform.view.is_complete(server.workload)), sessions_of)
     clients = client_pods(platform)
     return {
         server_id: [
-            Link(clients[session.address], session)
+            PodSession(clients[session.address], session)
             for session in sessions
             if session.address in clients and clients[session.address].could_have_caused(session.age_s)
         ]
@@ -120,8 +120,8 @@ def links_at(platform: Deployed, servers: Collection[Server]) -> Links:
     }
 
 
-def by_pair(links: Links) -> dict[Pair, list[Link]]:
-    grouped: dict[Pair, list[Link]] = {}
+def by_pair(links: Links) -> dict[Pair, list[PodSession]]:
+    grouped: dict[Pair, list[PodSession]] = {}
     for server_id, found in links.items():
         for link in found:
             grouped.setdefault((link.client.program.id, server_id), []).append(link)

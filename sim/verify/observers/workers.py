@@ -20,10 +20,10 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.connections import Reconnected
 from sim.verify.observers.connections import Connections
-from sim.verify.observers.duties import Absent, Duty, count_pods, is_active
+from sim.verify.observers.duties import AbsentPod, Duty, count_pods, is_active
 from sim.verify.observers.polling import find_pollers
 from sim.verify.observers.rejected_logins import RejectedLogins
-from sim.verify.observers.sessions import Link, Pair, by_pair, links_at, servers_to_ask, uncalled_programs
+from sim.verify.observers.sessions import Pair, PodSession, by_pair, links_at, servers_to_ask, uncalled_programs
 from sim.verify.observers.turn_observer import Disturbance, TurnObserver
 
 _RESTART_TIMEOUT_S = 30.0
@@ -61,7 +61,9 @@ class Workers(TurnObserver):
             if any(server.workload.id in targets for server in duty.servers)
         ]
 
-    def _duties_of(self, program: Workload, links: Mapping[Pair, Sequence[Link]], *, is_called: bool) -> list[Duty]:
+    def _duties_of(
+        self, program: Workload, links: Mapping[Pair, Sequence[PodSession]], *, is_called: bool
+    ) -> list[Duty]:
         """A consumer uses its other servers only when it has a job, and a program that is called only for a request."""
         consuming, subscribed, polled = [], [], []
         for server in self.servers:
@@ -82,7 +84,7 @@ class Workers(TurnObserver):
         return [self._duty(program, polled, Waits.NOTHING, count, found)]
 
     def _duty(
-        self, program: Workload, servers: Sequence[Server], waits: Waits, pod_count: int, before: Sequence[Link]
+        self, program: Workload, servers: Sequence[Server], waits: Waits, pod_count: int, before: Sequence[PodSession]
     ) -> Duty:
         """After a failover the program may be at a workload of replicas."""
         groups = [self.platform.replication.members(server) for server in self.servers]
@@ -90,7 +92,7 @@ class Workers(TurnObserver):
         anywhere = [server for server in self.servers if server.workload.id in members]
         return Duty(program=program, servers=anywhere, waits=waits, pod_count=pod_count, before=before)
 
-    def find_absent(self, programs: Collection[Workload]) -> dict[str, Absent]:
+    def find_absent(self, programs: Collection[Workload]) -> dict[str, AbsentPod]:
         """By UID, the running pods of these programs that are not back at work. None where a server does not tell."""
         wanted = {program.id for program in programs}
         duties = [duty for duty in self._duties if duty.program.id in wanted and self._missing(duty)]

@@ -88,7 +88,7 @@ def fix_of(edit: Edit, roots: Sequence[Result], failures: Sequence[Result]) -> s
     """What to change: the edit's own fix, or else the first advice of the ``roots`` or of the failures they explain."""
     if fix := _fix_of_edit(edit, roots):
         return fix
-    return next((result.mend for result in (*roots, *failures) if result.mend), "")
+    return next((result.fix for result in (*roots, *failures) if result.fix), "")
 
 
 def _fix_of_edit(edit: Edit, roots: Sequence[Result]) -> str:
@@ -111,8 +111,8 @@ def _fix_of_edit(edit: Edit, roots: Sequence[Result]) -> str:
 def _fix_for_its_use(roots: Sequence[Result]) -> str:
     """The advice that rests on what the servers were seen to hold, which the manifests cannot tell; else empty."""
     if queues := [root for root in roots if root.facts.use is Use.JOB_QUEUE]:
-        return queues[0].mend
-    caches = {root.subject: root.mend for root in roots if root.facts.use is Use.CACHE}
+        return queues[0].fix
+    caches = {root.subject: root.fix for root in roots if root.facts.use is Use.CACHE}
     return caches[roots[0].subject] if all(root.subject in caches for root in roots) else ""
 
 

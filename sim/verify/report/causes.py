@@ -110,7 +110,7 @@ def cause_keys(report: Report) -> Callable[[Result], tuple[str, str]]:
 def known_fixes(report: Report) -> Callable[[Result], str]:
     """A result of that report → the fix of the finding that it follows from, or else its own."""
     tracer = _tracer(report)
-    return lambda result: tracer.root(result).mend if result.status is Status.FAIL else result.mend
+    return lambda result: tracer.root(result).fix if result.status is Status.FAIL else result.fix
 
 
 def summary_of(consequence: Alike, *, with_subject: bool = True) -> str:
@@ -140,15 +140,15 @@ def _total_loss(consequence: Alike, losses: Sequence[Mapping[str, float]]) -> st
 
 def advice_of(cause: Cause) -> list[str]:
     """The cause's fix. Where the findings of its rule need different ones, all of them, each with whom it is for."""
-    rule = next((result.rule for result in cause.results if result.mend == cause.fix), None)
-    advised = [result for result in cause.results if result.rule == rule and result.mend]
-    by_fix = sorted(alike(advised, lambda result: result.mend), key=lambda group: group.first.mend != cause.fix)
+    rule = next((result.rule for result in cause.results if result.fix == cause.fix), None)
+    advised = [result for result in cause.results if result.rule == rule and result.fix]
+    by_fix = sorted(alike(advised, lambda result: result.fix), key=lambda group: group.first.fix != cause.fix)
     if len(by_fix) <= 1:
         return [cause.fix]
     subjects = {result.subject for result in advised}
     if len(subjects) == 1 or "" in subjects:
-        return [group.first.mend for group in by_fix]
-    return [f"For {some(group.names, _NAMED_SUBJECTS)}: {group.first.mend}" for group in by_fix]
+        return [group.first.fix for group in by_fix]
+    return [f"For {some(group.names, _NAMED_SUBJECTS)}: {group.first.fix}" for group in by_fix]
 
 
 def _tracer(report: Report) -> Tracer:

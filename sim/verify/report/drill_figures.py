@@ -1,4 +1,4 @@
-"""A drill on the page: a lane for each workload, and what happened to it in words."""
+"""A drill on the page: a strip for each workload, and what happened to it in words."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from markupsafe import Markup
 from sim.checks.recovery import lasted
 from sim.report.charts.operations_timeline import operations_timeline
 from sim.support.wording import counted
-from sim.verify.report.charts.lanes import as_operations
-from sim.verify.report.pictures.timelines import CHECKS, REQUESTS, Lane, Writes
+from sim.verify.report.charts.strips import as_operations
+from sim.verify.report.pictures.timelines import CHECKS, REQUESTS, Strip, Writes
 
 _NOUNS = {CHECKS: "availability check"}
 _HARM = "harm"
@@ -23,7 +23,7 @@ _Phrase = tuple[str, str]
 
 
 @dataclass(frozen=True, slots=True)
-class LaneRow:
+class StripRow:
     name: str
     note: str
     picture: Markup
@@ -36,45 +36,45 @@ class LaneRow:
 
 @dataclass(frozen=True, slots=True)
 class DrillFigure:
-    """All lanes of one drill. ``closer``: the first lane in detail, if anything happened to it."""
+    """All strips of one drill. ``closer``: the first strip in detail, if anything happened to it."""
 
     name: str
     is_harmful: bool
     summary: str
     ticks_s: Sequence[float]
-    lanes: Sequence[LaneRow]
+    strips: Sequence[StripRow]
     closer: Markup | None
 
 
-def close_up(lane: Lane, drill: str) -> Markup | None:
-    """A timeline of the lane's operations; None if nothing happened to it, or if none of them succeeded."""
-    if not lane.failed and not lane.downtime_s:
+def close_up(strip: Strip, drill: str) -> Markup | None:
+    """A timeline of the strip's operations; None if nothing happened to it, or if none of them succeeded."""
+    if not strip.failed and not strip.downtime_s:
         return None
-    operations = as_operations(lane, drill)
+    operations = as_operations(strip, drill)
     return operations_timeline(operations) if operations else None
 
 
-def lane_words(lane: Lane, *, is_failing: bool) -> list[_Phrase]:
+def strip_words(strip: Strip, *, is_failing: bool) -> list[_Phrase]:
     """What happened to the workload.
 
     A late recovery is red only if a check has found an error (``is_failing``): the machine may have been busy.
     """
     words = []
-    writes = lane.writes
+    writes = strip.writes
     if writes and writes.lost_s:
         words.append(_lost_writes(writes))
-    if not lane.is_back:
+    if not strip.is_back:
         words.append((_HARM if is_failing else _PLAIN, "not recovered in time"))
-    if not lane.done:
+    if not strip.done:
         words.append((_QUIET, "not checked: nothing was sent to it"))
-    elif lane.failed or not writes:
-        words.append(_failed_operations(lane))
+    elif strip.failed or not writes:
+        words.append(_failed_operations(strip))
     if writes and not writes.lost_s:
         words.append((_QUIET, f"none of {counted(writes.acknowledged, 'write')} lost"))
-    if lane.downtime_s:
-        words.append((_PLAIN, f"down for {lasted(lane.downtime_s * 1000)}"))
-    if lane.restarts_s:
-        words.append((_PLAIN, counted(len(lane.restarts_s), "restart")))
+    if strip.downtime_s:
+        words.append((_PLAIN, f"down for {lasted(strip.downtime_s * 1000)}"))
+    if strip.restarts_s:
+        words.append((_PLAIN, counted(len(strip.restarts_s), "restart")))
     return words
 
 
@@ -83,19 +83,19 @@ def _lost_writes(writes: Writes) -> _Phrase:
     return (_HARM, text) if writes.is_finding else (_PLAIN, f"{text} (allowed)")
 
 
-def _failed_operations(lane: Lane) -> _Phrase:
-    noun = _NOUNS.get(lane.asked, lane.asked)
-    css_class = _PLAIN if lane.failed else _QUIET
-    return css_class, f"{lane.failed} of {counted(len(lane.done), noun)} failed"
+def _failed_operations(strip: Strip) -> _Phrase:
+    noun = _NOUNS.get(strip.asked, strip.asked)
+    css_class = _PLAIN if strip.failed else _QUIET
+    return css_class, f"{strip.failed} of {counted(len(strip.done), noun)} failed"
 
 
-def drill_summary(lanes: Sequence[Lane]) -> str:
+def drill_summary(strips: Sequence[Strip]) -> str:
     """How many workloads the drill has hit, and the sum of what happened to them."""
-    lost = sum(len(lane.writes.lost_s) for lane in lanes if lane.writes)
-    not_recovered = sum(not lane.is_back for lane in lanes)
-    failed = sum(lane.failed for lane in lanes if lane.asked == REQUESTS)
-    restarts = sum(len(lane.restarts_s) for lane in lanes)
-    longest_s = max(lane.downtime_s for lane in lanes)
+    lost = sum(len(strip.writes.lost_s) for strip in strips if strip.writes)
+    not_recovered = sum(not strip.is_back for strip in strips)
+    failed = sum(strip.failed for strip in strips if strip.asked == REQUESTS)
+    restarts = sum(len(strip.restarts_s) for strip in strips)
+    longest_s = max(strip.downtime_s for strip in strips)
     amounts = {
         f"{counted(lost, 'write')} lost": lost,
         f"{not_recovered} not recovered in time": not_recovered,
@@ -104,5 +104,5 @@ def drill_summary(lanes: Sequence[Lane]) -> str:
         f"down for up to {lasted(longest_s * 1000)}": longest_s,
     }
     effects = [text for text, amount in amounts.items() if amount]
-    workloads = counted(len({lane.subject for lane in lanes}), "workload")
+    workloads = counted(len({strip.subject for strip in strips}), "workload")
     return ", ".join([workloads, *effects])

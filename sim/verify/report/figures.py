@@ -20,16 +20,16 @@ from sim.verify.checks.outcome import Basis
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.report.charts.connection_matrix import Matrix, connection_matrix
-from sim.verify.report.charts.lanes import strip
 from sim.verify.report.charts.rate_curve import rate_curve
+from sim.verify.report.charts.strips import draw_strip
 from sim.verify.report.charts.workload_map import workload_map
-from sim.verify.report.drill_figures import DrillFigure, LaneRow, close_up, drill_summary, lane_words
+from sim.verify.report.drill_figures import DrillFigure, StripRow, close_up, drill_summary, strip_words
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.blast import Blast, Client
 from sim.verify.report.pictures.climbs import RateCurve
 from sim.verify.report.pictures.journeys import JourneyPath
 from sim.verify.report.pictures.measured import Measured
-from sim.verify.report.pictures.timelines import Lane, Timeline
+from sim.verify.report.pictures.timelines import Strip, Timeline
 from sim.verify.report.pictures.workloads import WorkloadRow, short_names
 
 
@@ -138,34 +138,34 @@ class Figures:
         return [self._drill(timeline) for timeline in self._measured.timelines]
 
     def _drill(self, timeline: Timeline) -> DrillFigure:
-        lanes = timeline.lanes
-        ticks_s = ticks(max(1.0, *(lane.end_s for lane in lanes)), 6)
-        rows = [self._lane_row(lane, span_s=ticks_s[-1]) for lane in lanes]
+        strips = timeline.strips
+        ticks_s = ticks(max(1.0, *(strip.end_s for strip in strips)), 6)
+        rows = [self._strip_row(strip, span_s=ticks_s[-1]) for strip in strips]
         return DrillFigure(
             name=timeline.drill,
             is_harmful=any(row.shows_harm for row in rows),
-            summary=drill_summary(lanes),
+            summary=drill_summary(strips),
             ticks_s=ticks_s,
-            lanes=rows,
-            closer=close_up(lanes[0], timeline.drill),
+            strips=rows,
+            closer=close_up(strips[0], timeline.drill),
         )
 
-    def _lane_row(self, lane: Lane, span_s: float) -> LaneRow:
-        return LaneRow(
-            name=self.name(lane.subject),
-            note=self._lane_note(lane),
-            picture=strip(lane, span_s),
-            words=lane_words(lane, is_failing=lane.subject in self._failed_a_drill),
+    def _strip_row(self, strip: Strip, span_s: float) -> StripRow:
+        return StripRow(
+            name=self.name(strip.subject),
+            note=self._strip_note(strip),
+            picture=draw_strip(strip, span_s),
+            words=strip_words(strip, is_failing=strip.subject in self._failed_a_drill),
         )
 
-    def _lane_note(self, lane: Lane) -> str:
+    def _strip_note(self, strip: Strip) -> str:
         """Says what the fault hit instead of the workload, and whether a stand-in ran."""
         parts = []
-        if len(lane.without) > _MAX_FAULTED_NAMES:
-            parts.append(f"fault on {len(lane.without)} others")
-        elif lane.without:
-            parts.append(f"fault on {self.names(lane.without)}")
-        if lane.subject in self._stand_ins:
+        if len(strip.without) > _MAX_FAULTED_NAMES:
+            parts.append(f"fault on {len(strip.without)} others")
+        elif strip.without:
+            parts.append(f"fault on {self.names(strip.without)}")
+        if strip.subject in self._stand_ins:
             parts.append("stand-in")
         return ", ".join(parts)
 

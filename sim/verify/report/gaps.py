@@ -6,7 +6,7 @@ from collections.abc import Collection, Hashable, Sequence
 from dataclasses import dataclass
 from enum import IntEnum
 
-from sim.report.groups import Group, alike, grouped
+from sim.report.groups import ResultGroup, alike, grouped
 from sim.result import Result
 from sim.support.wording import some
 from sim.verdict import Status
@@ -42,7 +42,7 @@ class Gap:
     title: str
     topic: Topic
     names: tuple[str, ...]
-    group: Group
+    group: ResultGroup
 
 
 def topic_of(result: Result) -> Topic:
@@ -78,8 +78,8 @@ def in_both_versions(report: Report) -> list[Result]:
     """With ``--against``: what is no change, but keeps the new version from being tested."""
     if not report.against:
         return []
-    told = {result.key for result in (*report.failures, *report.undecided)}
-    return [result for result in report.results if result.key not in told and _prevents_a_test(result)]
+    reported = {result.key for result in (*report.failures, *report.undecided)}
+    return [result for result in report.results if result.key not in reported and _prevents_a_test(result)]
 
 
 def _prevents_a_test(result: Result) -> bool:
@@ -90,7 +90,7 @@ def _prevents_a_test(result: Result) -> bool:
 
 def _not_checked(report: Report) -> list[Result]:
     """Of what is only not checked: failed starts, journeys without a counted write, and what ``--strict`` counts."""
-    told = {result.key for result in report.undecided}
+    reported = {result.key for result in report.undecided}
     is_strict = report.strict and not report.against
     journeys = report.coverage.writes if report.coverage else ()
     written_through = set[str]().union(*(journey.entries for journey in journeys if journey.counted))
@@ -101,7 +101,7 @@ def _not_checked(report: Report) -> list[Result]:
             return True
         return topic_of(result) is Topic.JOURNEY and result.subject in entries - written_through
 
-    return [result for result in report.unchecked_results if result.key not in told and matters(result)]
+    return [result for result in report.unchecked_results if result.key not in reported and matters(result)]
 
 
 def _is_failed_start(result: Result) -> bool:
@@ -115,7 +115,7 @@ def _follows(result: Result, down: Collection[str]) -> bool:
     return result.subject in down and topic_of(result) is Topic.OTHER
 
 
-def _groups(results: Sequence[Result], down: Collection[str]) -> list[Group]:
+def _groups(results: Sequence[Result], down: Collection[str]) -> list[ResultGroup]:
     """The results by rule. Where each application has its own evidence, also by workload."""
 
     def part(result: Result) -> Hashable:
@@ -124,11 +124,11 @@ def _groups(results: Sequence[Result], down: Collection[str]) -> list[Group]:
 
     groups = []
     for group in grouped(results):
-        groups += [Group(group.rule, same.results) for same in alike(group.results, part)]
+        groups += [ResultGroup(group.rule, same.results) for same in alike(group.results, part)]
     return groups
 
 
-def _title(group: Group, names: Sequence[str], down: Collection[str], suffix: str) -> str:
+def _title(group: ResultGroup, names: Sequence[str], down: Collection[str], suffix: str) -> str:
     if group.rule.name == NOT_STARTED.name and group.results[0].subject in down:
         return f"{some(names)} failed to start{suffix}"
     title = group.rule.title if group.rule.name == NOT_TESTED.name else group.title

@@ -18,10 +18,10 @@ from sim.verify.report.fixes import Fix
 from sim.verify.report.pictures.measured import Measured
 from sim.verify.report.pictures.target import TargetPicture
 from sim.verify.report.pictures.workloads import WorkloadRow
-from sim.verify.report.repeat_command import Command
+from sim.verify.report.repeat_command import RepeatCommand
 from sim.verify.report.rows import ServerRow, UnitRow
 from sim.verify.report.supplied import SuppliedRow
-from sim.verify.report.time_spent import Span
+from sim.verify.report.time_spent import PhaseSpan
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,7 +107,7 @@ class Report:
     measured: Measured | None = None
     patch_root: str = ""
     """The folder that the patch's names begin in; empty if sim ran there."""
-    command: Command = field(default_factory=Command)
+    command: RepeatCommand = field(default_factory=RepeatCommand)
     repeats: tuple[Repeat, ...] = ()
     since: Since | None = None
     journey_drafts: str = ""
@@ -117,7 +117,7 @@ class Report:
     """With ``--drills none``: each journey's steps, and how they were answered."""
     supply_draft: str = ""
     """Lines for ``sim.toml``, if a workload did not start with what sim has guessed."""
-    timeline: tuple[Span, ...] = ()
+    timeline: tuple[PhaseSpan, ...] = ()
     """Empty unless a live step ran."""
     shards: Shards | None = None
     deployments_draft: str = ""

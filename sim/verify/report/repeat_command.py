@@ -11,7 +11,7 @@ from sim.verify.events.operations import CRON_JOBS, UPGRADE
 
 
 @dataclass(frozen=True, slots=True)
-class Command:
+class RepeatCommand:
     """The parts of a run's command line that a repetition may need."""
 
     text: str = ""

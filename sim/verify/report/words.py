@@ -8,8 +8,8 @@ from sim.report.groups import short_name
 from sim.result import Result
 from sim.support.wording import some
 from sim.verdict import Fidelity, Status
+from sim.verify.checks.log_excerpts import significant_lines
 from sim.verify.checks.survives.availability import SINGLE_POINT
-from sim.verify.checks.telling_lines import telling_lines
 from sim.verify.report.fixes import Fix, FixState
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import short_names
@@ -26,7 +26,7 @@ def with_subject(result: Result) -> str:
 def chief_evidence(result: Result, count: int) -> list[str]:
     """Its first lines of evidence. Where it quotes a log: the first, and that many of those that say why."""
     if result.facts.reason or result.facts.quotes:
-        return [*result.evidence[:1], *telling_lines("\n".join(result.evidence[1:]), count)]
+        return [*result.evidence[:1], *significant_lines("\n".join(result.evidence[1:]), count)]
     excuse_first = sorted(result.evidence, key=lambda line: line != result.shortage)
     return excuse_first[:count]
 

@@ -28,7 +28,7 @@ from sim.verify.checks.acceptance import with_acceptances
 from sim.verify.checks.against import compare_results
 from sim.verify.checks.coverage import Covered, coverage_of, covered_in, summed
 from sim.verify.checks.entries import Asked, closed, with_accepted
-from sim.verify.checks.judge import LIVE_STEPS, Evidence, judge_step
+from sim.verify.checks.judge import LIVE_STEPS, VerifyEvidence, judge_step
 from sim.verify.checks.outcome import Coverage
 from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.checks.repeats import Repeat, repeats_in
@@ -44,6 +44,7 @@ from sim.verify.saved.carried import Carried
 from sim.verify.saved.earlier_verdicts import as_recorded, with_removed_rules
 from sim.verify.saved.inputs import Inputs
 from sim.verify.saved.inventory import Places, from_document, to_document
+from sim.verify.stored_keys import with_field_names, with_stored_keys
 
 EVIDENCE_FILE = "evidence.json"
 _SCHEMA = 1
@@ -87,11 +88,11 @@ class Saved:
     asked: tuple[Asked, ...] | None = None
     """None while the run lasts, and in the report of a release before 0.8."""
 
-    def joined(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Sequence[StepRun]:
+    def joined(self, runs: Sequence[StepRun], evidence: VerifyEvidence | None) -> Sequence[StepRun]:
         """The steps, with the results that are carried over."""
         return self.carried.joined(runs, self._coverage(evidence)) if self.carried else runs
 
-    def covered(self, evidence: Evidence | None) -> dict[str, Covered]:
+    def covered(self, evidence: VerifyEvidence | None) -> dict[str, Covered]:
         """How far each workload was tested, in this run or in the one that its results are carried over from."""
         covered: dict[str, Covered] = {}
         if evidence:
@@ -100,7 +101,7 @@ class Saved:
             covered.update(self.carried.covered)
         return covered
 
-    def repeats(self, evidence: Evidence | None, results: Sequence[Result]) -> tuple[Repeat, ...]:
+    def repeats(self, evidence: VerifyEvidence | None, results: Sequence[Result]) -> tuple[Repeat, ...]:
         """How to repeat each measured finding, also those that are carried over."""
         repeats: list[Repeat] = []
         if self.carried:
@@ -109,7 +110,7 @@ class Saved:
             repeats += repeats_in(evidence, _without_carried(results))
         return tuple(repeats)
 
-    def report(self, runs: Sequence[StepRun], evidence: Evidence | None) -> Report:
+    def report(self, runs: Sequence[StepRun], evidence: VerifyEvidence | None) -> Report:
         """The report of these steps, with accepted findings, the comparison, the coverage and the pictures' data."""
         joined = self.joined(runs, evidence)
         results = [result for run in self._with_acceptances(settled(joined)) for result in run.results]
@@ -130,7 +131,7 @@ class Saved:
         )
 
     def decided(
-        self, joined: Sequence[StepRun], evidence: Evidence | None
+        self, joined: Sequence[StepRun], evidence: VerifyEvidence | None
     ) -> tuple[tuple[StepRun, ...], tuple[Entry, ...]]:
         """The steps and the entries as the verdict counts them."""
         steps = self._with_acceptances(settled(joined))
@@ -151,7 +152,7 @@ class Saved:
             for one in asked
         ]
 
-    def _with_supplies(self, evidence: Evidence | None) -> Report:
+    def _with_supplies(self, evidence: VerifyEvidence | None) -> Report:
         """The heading with what the run has shown of them. One that carries results over has not seen every user."""
         heading = self.heading
         if evidence is None or not heading.supplied:
@@ -177,12 +178,12 @@ class Saved:
         guessed = (result for result in judged if result.status is Status.UNKNOWN)
         # That an entry was as open before proves nothing about the change.
         of_entries = [result for run in steps for result in run.results if result.entry and result.is_undecided]
-        told = {(result.key, result.place) for result in of_entries}
-        told |= {(result.key, result.place) for run in steps for result in run.results if result.accepted}
-        others = [result for result in (*changes.undecided, *guessed) if (result.key, result.place) not in told]
+        reported = {(result.key, result.place) for result in of_entries}
+        reported |= {(result.key, result.place) for run in steps for result in run.results if result.accepted}
+        others = [result for result in (*changes.undecided, *guessed) if (result.key, result.place) not in reported]
         return Against(self.old.name, replace(changes, worse=worse, undecided=(*of_entries, *others)))
 
-    def _coverage(self, evidence: Evidence | None) -> Coverage | None:
+    def _coverage(self, evidence: VerifyEvidence | None) -> Coverage | None:
         if self.carried:
             return summed(self.covered(evidence))
         return coverage_of(evidence.observations, evidence.inventory) if evidence else None
@@ -192,7 +193,7 @@ def _without_carried(results: Sequence[Result]) -> list[Result]:
     return [result for result in results if not result.carried_from]
 
 
-def save(folder: Path, saved: Saved, evidence: Evidence | None, topology: str) -> None:
+def save(folder: Path, saved: Saved, evidence: VerifyEvidence | None, topology: str) -> None:
     """Writes the files that ``judge_folder`` reads, without secrets."""
     redact = cache(GATE.redact)
     inventory = None
@@ -203,11 +204,12 @@ def save(folder: Path, saved: Saved, evidence: Evidence | None, topology: str) -
         inventory = _redacted(to_document(evidence.inventory, places), redact)
         if topology:
             (folder / TOPOLOGY_FILE).write_text(topology, encoding="utf-8")
-    document = {"schema": _SCHEMA, "has_facts": True, "saved": msgspec.to_builtins(saved), "inventory": inventory}
+    fields = with_stored_keys(msgspec.to_builtins(saved))
+    document = {"schema": _SCHEMA, "has_facts": True, "saved": fields, "inventory": inventory}
     write_gated(folder / EVIDENCE_FILE, json.dumps(document) + "\n")
 
 
-def _write_history(path: Path, evidence: Evidence, redact: Callable[[str], str]) -> None:
+def _write_history(path: Path, evidence: VerifyEvidence, redact: Callable[[str], str]) -> None:
     """Writes the history again, redacted value by value: a Secret's ``8080`` must not be cut out of a time."""
     with path.open("wb") as file:
         for observation in evidence.history:
@@ -239,7 +241,7 @@ def judge_folder(folder: Path, *, strict: bool = False) -> Report:
         return saved.report(runs, evidence)
 
 
-def read_folder(folder: Path) -> tuple[Saved, list[StepRun], Evidence | None]:
+def read_folder(folder: Path) -> tuple[Saved, list[StepRun], VerifyEvidence | None]:
     """What was saved, the steps judged again without what they carried over, and the evidence. Raises BadInput."""
     file = folder / EVIDENCE_FILE
     if not file.is_file():
@@ -252,7 +254,7 @@ def read_folder(folder: Path) -> tuple[Saved, list[StepRun], Evidence | None]:
         document = parse_stored_json(file.read_bytes(), file)
         if document["schema"] != _SCHEMA:
             raise BadInput(f"{file} was written by a newer sim.", next_step="run sim judge from that version")
-        saved = msgspec.convert(with_reasons(document["saved"]), Saved)
+        saved = msgspec.convert(with_field_names(with_reasons(document["saved"])), Saved)
         if not document.get("has_facts"):
             saved = _with_facts(saved)
         evidence = _evidence(folder, document["inventory"], saved) if document["inventory"] else None
@@ -290,13 +292,13 @@ def _damage_as_bad_input(folder: Path) -> Iterator[None]:
         ) from error
 
 
-def _evidence(folder: Path, inventory: dict[str, Any], saved: Saved) -> Evidence:
+def _evidence(folder: Path, inventory: dict[str, Any], saved: Saved) -> VerifyEvidence:
     file = folder / TOPOLOGY_FILE
     topology = parse_topology(read_text(file), str(file)) if saved.heading.topology else None
-    return Evidence.from_history(read_history(folder / HISTORY_FILE), from_document(inventory), topology)
+    return VerifyEvidence.from_history(read_history(folder / HISTORY_FILE), from_document(inventory), topology)
 
 
-def judged_again(run: StepRun, saved: Saved, evidence: Evidence | None) -> StepRun:
+def judged_again(run: StepRun, saved: Saved, evidence: VerifyEvidence | None) -> StepRun:
     """The step with the results that follow from the history. See ``Saved`` for those that are stored."""
     if evidence is None or run.step not in LIVE_STEPS:
         return run

@@ -14,14 +14,14 @@ from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.support.stored_files import TOPOLOGY_FILE, read_text
 from sim.support.wording import listed, some
 from sim.verdict import Status
-from sim.verify.checks.judge import LIVE_STEPS, Evidence
+from sim.verify.checks.judge import LIVE_STEPS, VerifyEvidence
 from sim.verify.checks.outcome import counted_status, no_evidence
 from sim.verify.checks.survives.attempts import is_worse_failure
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import DrillsPlanned, DrillSubject
 from sim.verify.events.event import COPY, FIRST_COPY, copy_of
 from sim.verify.report.model import Report, Shards
-from sim.verify.report.time_spent import Span
+from sim.verify.report.time_spent import PhaseSpan
 from sim.verify.saved.folder import Saved, judged_again, read_folder
 
 
@@ -31,7 +31,7 @@ class _Shard:
     shards: Shards
     saved: Saved
     runs: Sequence[StepRun]
-    evidence: Evidence | None
+    evidence: VerifyEvidence | None
 
     @property
     def number(self) -> int:
@@ -45,7 +45,7 @@ class _Shard:
 @dataclass(frozen=True, slots=True)
 class Merged:
     saved: Saved
-    evidence: Evidence | None
+    evidence: VerifyEvidence | None
     topology_text: str
 
     def runs(self) -> list[StepRun]:
@@ -78,7 +78,9 @@ def merge_folders(folders: Sequence[Path], *, strict: bool = False) -> Merged:
         timeline=timeline,
     )
     saved = replace(first.saved, heading=heading, steps=tuple(_step_of_all(step, shards) for step in all_shards.steps))
-    evidence = first.evidence and Evidence.from_history(history, first.evidence.inventory, first.evidence.topology)
+    evidence = first.evidence and VerifyEvidence.from_history(
+        history, first.evidence.inventory, first.evidence.topology
+    )
     topology_text = read_text(first.folder / TOPOLOGY_FILE) if evidence and heading.topology else ""
     merged = Merged(saved, evidence, topology_text).with_results(list(_missing_drills(shards, all_shards)))
     return merged.with_results(list(_seen_only_by(shards[1:], merged.runs())))
@@ -113,7 +115,7 @@ def _require_one_verification(shards: Sequence[_Shard]) -> None:
         folders[shard.number] = shard.folder
 
 
-def _as_copies(shards: Sequence[_Shard]) -> tuple[list[Observation], tuple[Span, ...]]:
+def _as_copies(shards: Sequence[_Shard]) -> tuple[list[Observation], tuple[PhaseSpan, ...]]:
     """Returns all histories and timelines, with the copies numbered on. Each shard's times count from its own start."""
     first, *others = shards
     subjects = DrillSubject.all_in(chain.from_iterable(shard.history for shard in shards))
@@ -194,4 +196,4 @@ def _adds_to(result: Result, known: Sequence[Result]) -> bool:
 
 
 def _unknown(step: Step, message: str) -> Result:
-    return unfinished(step).unknown("", message, mend="Run each shard, and name all their folders.", origin=Origin.SIM)
+    return unfinished(step).unknown("", message, fix="Run each shard, and name all their folders.", origin=Origin.SIM)

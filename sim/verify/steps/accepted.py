@@ -77,7 +77,7 @@ def accepted(context: Verification) -> Iterator[Result]:
     if not any(map(_has_workloads, context.units)):
         unread = [failure.message for unit in context.units for failure in unit.manifests.failures]
         yield no_evidence(Step.ACCEPTED).unknown(
-            "", "No workload was found.", *unread[:_MAX_REASONS], mend="name the folder or repository that has them"
+            "", "No workload was found.", *unread[:_MAX_REASONS], fix="name the folder or repository that has them"
         )
 
 
@@ -128,7 +128,7 @@ def _results(context: Verification, checked: _Checked, asked: _Asked) -> Iterato
     facts = Facts(problem=Problem.NO_API_SERVER if is_unasked else None)
     reason = _why_not_checked(context, checked.unit, asked)
     for rule, why in audit.not_checked.items():
-        yield rule.unknown("", why, origin=Origin.SIM, not_checked=reason, mend=fix, facts=facts)
+        yield rule.unknown("", why, origin=Origin.SIM, not_checked=reason, fix=fix, facts=facts)
     yield from checked.others
 
 

@@ -11,7 +11,7 @@ from sim.history import History
 from sim.result import Result, Step
 from sim.support.redaction import GATE
 from sim.verify.checks.starts.running import Running
-from sim.verify.checks.symptoms.attribution import Findings
+from sim.verify.checks.symptoms.attribution import ExplainingResults
 from sim.verify.checks.unconfirmed import excused_workloads
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.context import Verification
@@ -78,7 +78,7 @@ def close_account(context: Verification, results: Sequence[Result]) -> None:
 def given_up_in(platform: Deployed, results: Sequence[Result]) -> set[str]:
     """Returns the workloads whose symptoms one of these results explains."""
     running = Running(tuple(platform.recorder.history), platform.inventory)
-    return set(filter(Findings(results, running).is_down, running.starts))
+    return set(filter(ExplainingResults(results, running).is_down, running.starts))
 
 
 def _have_copies_excused_symptoms(context: Verification, results: Sequence[Result]) -> bool:

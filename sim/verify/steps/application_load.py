@@ -37,7 +37,7 @@ from sim.verify.observers.load.gauges import Gauges
 from sim.verify.observers.load.stages import StageRunner
 from sim.verify.observers.turn_observer import record_disturbance
 from sim.verify.options import NO_DRILLS, LiveOptions
-from sim.verify.report.time_spent import Phase
+from sim.verify.report.time_spent import RunPhase
 from sim.verify.steps.account import working_journeys, working_routes
 from sim.verify.steps.drills_at_rate import DrillsAtRate
 from sim.verify.steps.results import judged_so_far
@@ -64,7 +64,7 @@ def load_applications(context: Verification, recorder: Recorder) -> None:
         flows = [flow for flow in flows if _works(context, recorder, flow)]
         if not flows:
             return
-        platform.stopwatch.begin(Phase.LOAD, "batches and rising rates")
+        platform.stopwatch.begin(RunPhase.LOAD, "batches and rising rates")
         began_s = recorder.clock.now_s()
         try:
             _send(context, recorder, balancer, flows)

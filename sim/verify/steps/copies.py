@@ -20,17 +20,17 @@ from sim.verify.deployment.deploy import deployed
 from sim.verify.deployment.image_supply import images_under_way
 from sim.verify.deployment.operators.preparation import operators_under_way
 from sim.verify.drills.copy_count import CoreWatch, copies_that_fit, copies_with_work
-from sim.verify.drills.lane import Trust
 from sim.verify.drills.ledgers import keeping_ledgers
-from sim.verify.drills.schedule import Schedule, Turn, longest_group_s
-from sim.verify.drills.side_by_side import LaneProgress, run_side_by_side
+from sim.verify.drills.schedule import Schedule, ScheduledTurn, longest_group_s
+from sim.verify.drills.side_by_side import TrackProgress, run_side_by_side
+from sim.verify.drills.track import Trust
 from sim.verify.events import operations as ops
-from sim.verify.events.event import FIRST_COPY, LaneId
+from sim.verify.events.event import FIRST_COPY, TrackId
 from sim.verify.events.start import Start
 from sim.verify.observers.http.http_requests import first_answers, usable_routes
 from sim.verify.observers.journeys.observer import Journeys
 from sim.verify.observers.last_look import record_symptoms_until, take_last_look
-from sim.verify.report.time_spent import Phase
+from sim.verify.report.time_spent import RunPhase
 from sim.verify.scope import Scope
 from sim.verify.steps.account import given_up_in
 from sim.verify.steps.drill_site import DrillSite, still_running, survey_for_drills
@@ -39,7 +39,7 @@ from sim.verify.steps.results import judged_so_far, results_of
 _POLL_S = 0.1
 
 
-def count_copies(context: Verification, turns: Sequence[Turn]) -> int:
+def count_copies(context: Verification, turns: Sequence[ScheduledTurn]) -> int:
     """Returns how many copies may share the drills, the first among them."""
     with_work = len(turns) if context.options.jobs else _copies_with_work(context.once(deployed), turns)
     return max(1, min(with_work, most_clusters(context) - context.state.clusters_beside)) if with_work > 1 else 1
@@ -58,12 +58,12 @@ def most_clusters(context: Verification) -> int:
         return 1
 
 
-def _copies_with_work(platform: Deployed, turns: Iterable[Turn]) -> int:
+def _copies_with_work(platform: Deployed, turns: Iterable[ScheduledTurn]) -> int:
     return copies_with_work(longest_group_s(turns), start_s=platform.started_s - platform.recorder.origin_s)
 
 
 @contextmanager
-def further_copies(context: Verification, most: int, progress: LaneProgress) -> Iterator[Copies]:
+def further_copies(context: Verification, most: int, progress: TrackProgress) -> Iterator[Copies]:
     """With ``--jobs`` all but the first start at once, in the background. None is left after the block."""
     copies = Copies(context, progress, most)
     progress.schedule.has_copies = most > 1
@@ -83,7 +83,7 @@ class Copies:
     """They begin to drill once ``first_site`` is set, and only if they can do all that it can."""
 
     context: Verification
-    progress: LaneProgress
+    progress: TrackProgress
     most: int
     first_site: Future[DrillSite] = field(default_factory=Future)
     _copies: list[_Copy] = field(default_factory=list)
@@ -154,7 +154,7 @@ def _state_of_copy(first: RunState, number: int) -> RunState:
 class _Copy:
     first: Verification
     state: RunState
-    progress: LaneProgress
+    progress: TrackProgress
     first_site: Future[DrillSite]
     has_begun_drills: bool = False
     _is_cancelled: bool = False
@@ -163,7 +163,7 @@ class _Copy:
     def cancel(self) -> None:
         if not self._is_cancelled:
             self._is_cancelled = True
-            self._trust.end_at(0.0)  # a lane that has no thread yet takes no turn
+            self._trust.end_at(0.0)  # a track that has no thread yet takes no turn
             self.state.clock.interrupt_other_threads()
 
     def live(self) -> None:
@@ -176,7 +176,7 @@ class _Copy:
                     self.first.note(f"copy {state.copy} was given up, and the others took its drills: {why}")
         finally:
             try:
-                state.stopwatch.begin(Phase.CLEANUP, "the cluster")
+                state.stopwatch.begin(RunPhase.CLEANUP, "the cluster")
                 state.resources.close()
             except SimError as error:
                 self.first.note(f"not everything was removed: {error.what} Try: sim sweep")
@@ -199,7 +199,7 @@ class _Copy:
         )
 
     def _say(self, text: str) -> None:
-        self.progress.note_line(LaneId(self.state.copy, 0), self.state.stopwatch, text)
+        self.progress.note_line(TrackId(self.state.copy, 0), self.state.stopwatch, text)
         if self._is_cancelled and not self.state.is_deployed:
             raise SystemExit  # a cluster's start does not wait on this copy's clock
 
@@ -227,12 +227,12 @@ class _Copy:
         return ()
 
     def _drill(self, site: DrillSite) -> None:
-        """Runs its lanes, and records its symptoms as far as it can be trusted."""
+        """Runs its tracks, and records its symptoms as far as it can be trusted."""
         platform = site.platform
         recorder = platform.recorder.of(ops.SYMPTOMS)
         try:
             platform.stopwatch.stop()
-            run_side_by_side(site.lanes(self.progress), meanwhile=lambda: None, interrupt=self.cancel)
+            run_side_by_side(site.tracks(self.progress), meanwhile=lambda: None, interrupt=self.cancel)
         except Exception:
             with suppress(SimError):
                 record_symptoms_until(platform, recorder, min(site.trust.until_s, recorder.elapsed_s()))
@@ -240,14 +240,14 @@ class _Copy:
         if math.isfinite(site.trust.until_s):
             record_symptoms_until(platform, recorder, site.trust.until_s)
             return
-        platform.stopwatch.begin(Phase.CHECKING, "symptoms")
+        platform.stopwatch.begin(RunPhase.CHECKING, "symptoms")
         results = list(judged_so_far(Step.SURVIVES, self.first, self.progress.settled_until_s()))
         take_last_look(platform, recorder, site.routes, Step.SURVIVES, given_up=given_up_in(platform, results))
 
 
 def _site_like(first: DrillSite, platform: Deployed, resources: ExitStack) -> DrillSite:
     """Prepares the copy for the drills. Raises RigError if it would show less than the first."""
-    platform.stopwatch.begin(Phase.CHECKING, "its journeys and servers")
+    platform.stopwatch.begin(RunPhase.CHECKING, "its journeys and servers")
     recorder = platform.recorder.of(ops.SURVIVES)
     running = still_running(platform)
     absent = {workload.id for workload in first.running} - {workload.id for workload in running}

@@ -36,7 +36,7 @@ from sim.verify.events.cron_jobs import CronJobRun, CronJobSkipped
 from sim.verify.events.drills import JobRun
 from sim.verify.observers.cron_job_data import watching_data
 from sim.verify.observers.sockets import unanswering_peers
-from sim.verify.report.time_spent import Phase
+from sim.verify.report.time_spent import RunPhase
 from sim.verify.steps.account import given_up_in, working_journeys
 
 _RUN_TIMEOUT_S = 30.0
@@ -56,7 +56,7 @@ def run_cron_jobs(context: Verification, results: Sequence[Result]) -> None:
         for cron_job in cron_jobs:
             _skip(platform, cron_job, why, "Verify it on a new cluster of sim's own.")
         return
-    platform.stopwatch.begin(Phase.CHECKING, "the CronJobs")
+    platform.stopwatch.begin(RunPhase.CHECKING, "the CronJobs")
     supply = supply_for(context, platform.cluster, platform.inventory, with_cron_jobs=True)
     create_namespaces(platform.cluster.api, [cron_job.id for cron_job in cron_jobs])
     needs = likely_dependencies(platform.inventory, [cron_job.id for cron_job in cron_jobs])
@@ -65,8 +65,8 @@ def run_cron_jobs(context: Verification, results: Sequence[Result]) -> None:
     links = [{cron_job.id, *runner.reach_of(cron_job)} for cron_job in cron_jobs]
     links += [set(path.workloads) for path in context.once(working_journeys).paths]
     groups = connected_groups({*platform.provided, *(cron_job.id for cron_job in cron_jobs)}, links)
-    lanes = [partial(runner.run_in_turn, [job for job in cron_jobs if job.id in group]) for group in groups]
-    run_side_by_side(lanes, meanwhile=lambda: None, interrupt=context.state.clock.interrupt_other_threads)
+    tracks = [partial(runner.run_in_turn, [job for job in cron_jobs if job.id in group]) for group in groups]
+    run_side_by_side(tracks, meanwhile=lambda: None, interrupt=context.state.clock.interrupt_other_threads)
 
 
 def _skip(platform: Deployed, cron_job: Workload, why: str, fix: str = "") -> None:

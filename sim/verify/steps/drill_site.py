@@ -1,4 +1,4 @@
-"""One copy of the deployment as the drills need it, and the lanes that run on it."""
+"""One copy of the deployment as the drills need it, and the tracks that run on it."""
 
 from __future__ import annotations
 
@@ -16,23 +16,23 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.pod_sources import config_maps_of
 from sim.verify.context import Verification
 from sim.verify.drills.groups import Members, group_name
-from sim.verify.drills.lane import Lane, Trust
 from sim.verify.drills.ledgers import Ledgers
 from sim.verify.drills.restart_limit import RestartLimit
 from sim.verify.drills.restoration import Restoration
 from sim.verify.drills.runner import DrillRunner, take_survey
 from sim.verify.drills.schedule import Schedule
-from sim.verify.drills.side_by_side import LaneProgress
+from sim.verify.drills.side_by_side import TrackProgress
 from sim.verify.drills.survey import Survey
+from sim.verify.drills.track import Track, Trust
 from sim.verify.events import operations as ops
-from sim.verify.events.event import FIRST_COPY, LaneId
+from sim.verify.events.event import FIRST_COPY, TrackId
 from sim.verify.observers.attempts import DrillAttempts
 from sim.verify.observers.clients import needs_of, observing
 from sim.verify.observers.http.http_requests import Routes
 from sim.verify.observers.journeys.observer import Journeys
 from sim.verify.observers.journeys.path import JourneyPath
 from sim.verify.observers.lasting_connections import LastingConnections
-from sim.verify.report.time_spent import Phase
+from sim.verify.report.time_spent import RunPhase
 from sim.verify.steps.results import judged_so_far
 
 
@@ -94,27 +94,27 @@ class DrillSite:
     routes: Routes
     trust: Trust = field(default_factory=Trust)
 
-    def lanes(self, progress: LaneProgress) -> list[Callable[[], None]]:
+    def tracks(self, progress: TrackProgress) -> list[Callable[[], None]]:
         """Returns the work of each group's thread."""
         return [partial(self._run_in_thread, number, progress) for number in self.groups]
 
-    def _run_in_thread(self, number: int, progress: LaneProgress) -> None:
+    def _run_in_thread(self, number: int, progress: TrackProgress) -> None:
         members = self.groups[number]
         group = self.platform.drill_group(number, group_name(members) if number else "", members)
         if self.schedule.has_copies:
             group.stopwatch = group.stopwatch.for_copy(group.recorder.copy)
-        group.say = partial(progress.note_line, group.recorder.lane, group.stopwatch)
+        group.say = partial(progress.note_line, group.recorder.track, group.stopwatch)
         progress.note_settled(group.recorder)
         try:
-            self.run_lane(group, partial(progress.note_settled, group.recorder))
+            self.run_track(group, partial(progress.note_settled, group.recorder))
         finally:
             group.stopwatch.stop()
 
-    def run_lane(self, group: Deployed, after_turn: Callable[[], None]) -> None:
-        lane = group.recorder.lane
-        if lane.copy != FIRST_COPY and not any(turn.may_run_in(lane) for turn in self.schedule.waiting()):
+    def run_track(self, group: Deployed, after_turn: Callable[[], None]) -> None:
+        track = group.recorder.track
+        if track.copy != FIRST_COPY and not any(turn.may_run_in(track) for turn in self.schedule.waiting()):
             return
-        group.stopwatch.begin(Phase.CHECKING, "the servers' clients")
+        group.stopwatch.begin(RunPhase.CHECKING, "the servers' clients")
         routes = self.routes.leading_to(group.workloads)
         with observing(group, self.survey.needs, routes, self.journeys.hand_over_to(group)) as clients:
             clients.reconnecting.stuck = self.schedule.do_not_reconnect
@@ -129,12 +129,12 @@ class DrillSite:
                 restoration=self._restoration_of(group, running),
                 options=self.context.options,
             )
-            own_lanes = dict.fromkeys((LaneId(FIRST_COPY, 0), lane), math.inf)
-            Lane(
+            own_tracks = dict.fromkeys((TrackId(FIRST_COPY, 0), track), math.inf)
+            Track(
                 runner=runner,
                 schedule=self.schedule,
-                attempts=DrillAttempts(group, partial(judged_so_far, Step.SURVIVES, self.context, own_lanes)),
-                unconfirmed=partial(self._unconfirmed, lane.drill_group),
+                attempts=DrillAttempts(group, partial(judged_so_far, Step.SURVIVES, self.context, own_tracks)),
+                unconfirmed=partial(self._unconfirmed, track.drill_group),
                 after_turn=after_turn,
                 is_needed_afterwards=Step.FAST in self.context.steps,
                 trust=self.trust,

@@ -15,7 +15,7 @@ from sim.support.object_id import ObjectId
 from sim.support.settings.objectives import Objective
 from sim.support.wording import listed
 from sim.verdict import Status
-from sim.verify.checks.load.bottleneck import Limit, bottleneck_of
+from sim.verify.checks.load.bottleneck import LimitingResource, bottleneck_of
 from sim.verify.checks.load.drills_at_rate import is_missed, shortage_behind_miss
 from sim.verify.checks.load.stages import has_killed, held_rate_per_s, meets, overloads, rounded, usual_error_share
 from sim.verify.cluster.recorder import Recorder
@@ -29,7 +29,7 @@ from sim.verify.events.application_load import AfterLoad, Climb, DrillAtRate
 from sim.verify.observers.load.aftermath import await_recovery
 from sim.verify.observers.load.flows import Flow
 from sim.verify.observers.load.stages import StageRunner
-from sim.verify.report.time_spent import Phase
+from sim.verify.report.time_spent import RunPhase
 from sim.verify.steps.results import judged_so_far
 
 _SHARE_OF_HELD = 0.8
@@ -50,7 +50,7 @@ class DrillsAtRate:
         platform, observations = self.runner.platform, self.recorder.observations(self.recorder.part)
         climbs = {climb.flow: climb for climb in Climb.all_in(observations) if held_rate_per_s(climb.stages)}
         self._broken = {after.target for after in AfterLoad.all_in(observations) if not after.is_ok}
-        platform.stopwatch.begin(Phase.LOAD, "drills under load")
+        platform.stopwatch.begin(RunPhase.LOAD, "drills under load")
         others = []
         done: set[ObjectId] = set()
         for flow in (flow for flow in flows if flow.name in climbs):
@@ -149,7 +149,7 @@ class DrillsAtRate:
     def _roll_out(self, flow: Flow, climb: Climb) -> DrillAtRate:
         held_per_s = held_rate_per_s(climb.stages)
         loaded = self._prepared(flow, climb, rollout.DRILL, _SHARE_OF_HELD * held_per_s)
-        if bottleneck_of(climb).limit is Limit.MACHINE:
+        if bottleneck_of(climb).limit is LimitingResource.MACHINE:
             message = f"this machine gave out first, above {rounded(held_per_s)} a second"
             return replace(loaded.event, message=message, not_checked=NotChecked.MACHINE)
         event = self._attempt(loaded, [flow.entry])
@@ -167,4 +167,4 @@ class DrillsAtRate:
 
 
 def _rank(climb: Climb) -> tuple[bool, float]:
-    return bottleneck_of(climb).limit is Limit.MACHINE, -held_rate_per_s(climb.stages)
+    return bottleneck_of(climb).limit is LimitingResource.MACHINE, -held_rate_per_s(climb.stages)

@@ -14,19 +14,19 @@ from sim.cluster.resources import NAMESPACES, NETWORK_POLICIES, Object, namespac
 from sim.history import Outcome
 from sim.manifests.discover.inventory import discover
 from sim.manifests.discover.model import Service, Workload
-from sim.policies.objects import Cluster, Protocol
+from sim.policies.objects import PolicyCluster, Protocol
 from sim.policies.verdict import Oracle, oracle_of
 from sim.stacks.effects import Effect
-from sim.stacks.probing.model import Answer, Edge, Question, Reach
+from sim.stacks.probing.model import Edge, ProbeAnswer, ProbeQuestion, Reach
 from sim.verify.checks.documented.pairs import pair_workloads
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.mesh import accepts_everything, mesh_of
 from sim.verify.cluster.recorder import Recorder, outcome_of
-from sim.verify.cluster.view import View
+from sim.verify.cluster.view import WorkloadView
 from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.events import operations as ops
-from sim.verify.events.isolation import NothingToProbe, Parts, Probe
+from sim.verify.events.isolation import ConnectionProbe, NothingToProbe, Parts
 from sim.verify.observers.canary import PROBE_TIMEOUT_S, REJECTED, canary_pods, probe_twice, try_canary
 from sim.verify.observers.host_names import try_host_names
 from sim.verify.observers.safeguards import why_skipped
@@ -44,7 +44,7 @@ def isolated(context: Verification) -> None:
         platform.say("testing bucket access")
         try_buckets(platform, recorder, context.options.consent)
     if why := left_out.get(Activity.PROBE):
-        recorder.leave_out("the connections between pods", why, owed=True)
+        recorder.leave_out("the connections between pods", why, needs_evidence=True)
     else:
         _probe_network(context, platform, recorder)
 
@@ -86,14 +86,14 @@ def _sources(
         if str(workload.id) not in pods:
             continue
         if why := why_not_probed_from(platform.view, workload):
-            recorder.leave_out(f"the connections from {workload.id}", why, owed=True)
+            recorder.leave_out(f"the connections from {workload.id}", why, needs_evidence=True)
             del sources[str(workload.id)]
         else:
             platform.cluster.permit(Effect.ADDS_TEST_DATA, workload.namespace)
     return sources
 
 
-def why_not_probed_from(view: View, workload: Workload) -> str:
+def why_not_probed_from(view: WorkloadView, workload: Workload) -> str:
     """Why sim adds no prober to this workload of the user's, where it could not be removed again; else empty."""
     mesh = next(filter(None, map(mesh_of, view.pods(workload))), "")
     return why_skipped(view, workload) or (accepts_everything(mesh) if mesh else "")
@@ -115,7 +115,7 @@ def parts_of(context: Verification) -> dict[str, str]:
     return {str(pair.found.workload.id): pair.documented.workload.name for pair in pairs}
 
 
-def probed_pod(view: View, workload: Workload) -> Object | None:
+def probed_pod(view: WorkloadView, workload: Workload) -> Object | None:
     """The pod that stands for all of the workload's, which have the same labels.
 
     A pod that is not ready has its address and its policies too, and may be unready because of them.
@@ -127,7 +127,7 @@ def probed_pod(view: View, workload: Workload) -> Object | None:
 
 @dataclass(frozen=True, slots=True)
 class _Ruling:
-    """What the policies say of a connection. ``Probe`` explains the fields."""
+    """What the policies say of a connection. ``ConnectionProbe`` explains the fields."""
 
     allowed: bool
     admitted_by: tuple[str, ...] = ()
@@ -139,7 +139,7 @@ class _Policies:
 
     def __init__(self, platform: Deployed, pods: Sequence[Object]) -> None:
         api, namespaces = platform.cluster.api, sorted(set(map(namespace_of, pods)))
-        cluster = Cluster(
+        cluster = PolicyCluster(
             tuple(namespace_from(namespace) for name in namespaces if (namespace := api.get(NAMESPACES, "", name))),
             tuple(pod_of(pod, pod["status"]["podIP"]) for pod in pods),
             tuple(
@@ -190,7 +190,7 @@ def _probe_all(platform: Deployed, recorder: Recorder, prober: PodProber, ends: 
                 continue  # nothing listens there, so nothing tells whose refusal it is
             reach = Reach.DROPPED
         ruling = policies.said_of(edge)
-        probe = Probe(
+        probe = ConnectionProbe(
             target=target,
             outcome=outcome_of(reach is not Reach.PROBER_FAILED),
             source=source,
@@ -217,22 +217,22 @@ def _edges(platform: Deployed, sources: Collection[str], pods: Mapping[str, Obje
     return edges
 
 
-def _answers(prober: PodProber, edges: Sequence[Edge], policies: _Policies) -> dict[Edge, Answer]:
+def _answers(prober: PodProber, edges: Sequence[Edge], policies: _Policies) -> dict[Edge, ProbeAnswer]:
     """Probes each connection, and again if it was dropped although the policies allow it."""
-    answers = dict(zip(edges, prober.probe(list(map(Question, edges)), PROBE_TIMEOUT_S), strict=True))
+    answers = dict(zip(edges, prober.probe(list(map(ProbeQuestion, edges)), PROBE_TIMEOUT_S), strict=True))
     doubtful = [edge for edge, answer in answers.items() if answer.reach is Reach.DROPPED and policies.allows(edge)]
     answers.update(zip(doubtful, probe_twice(prober, doubtful), strict=True))
     return answers
 
 
-def _answers_from_inside(prober: PodProber, edges: Collection[Edge], ends: _Ends) -> dict[Edge, Answer]:
+def _answers_from_inside(prober: PodProber, edges: Collection[Edge], ends: _Ends) -> dict[Edge, ProbeAnswer]:
     """Probes the targets' ports from their own pods, where no policy applies."""
     with_prober = set(map(full_name, ends.sources.values()))
     inside = sorted({replace(edge, source=edge.target) for edge in edges if edge.target in with_prober})
     return dict(zip(inside, probe_twice(prober, inside), strict=True))
 
 
-def _open_ports(answers: Mapping[Edge, Answer]) -> set[tuple[str, int]]:
+def _open_ports(answers: Mapping[Edge, ProbeAnswer]) -> set[tuple[str, int]]:
     return {(edge.target, edge.port) for edge, answer in answers.items() if answer.reach is Reach.CONNECTED}
 
 

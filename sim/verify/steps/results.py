@@ -17,7 +17,7 @@ from sim.verify.checks.judge import judge_step
 from sim.verify.checks.survives.journeys.rules import may_be_withdrawn
 from sim.verify.context import Verification
 from sim.verify.events import operations as ops
-from sim.verify.events.event import LaneId, lane_of
+from sim.verify.events.event import TrackId, track_of
 
 StepFunction = Callable[[Verification], Iterable[Result]]
 
@@ -34,7 +34,7 @@ def tell_so_far(step: Step, context: Verification) -> None:
     context.hooks.on_results(step, results_of(step, context, partial(judged_so_far, step)))
 
 
-def tell_between_drills(context: Verification, until_s: Mapping[LaneId, float] | None = None) -> None:
+def tell_between_drills(context: Verification, until_s: Mapping[TrackId, float] | None = None) -> None:
     """Passes on only what is final: another attempt may decide what is unknown."""
 
     def final(_context: Verification) -> Iterable[Result]:
@@ -44,13 +44,15 @@ def tell_between_drills(context: Verification, until_s: Mapping[LaneId, float] |
     context.hooks.on_results(Step.SURVIVES, results_of(Step.SURVIVES, context, final))
 
 
-def judged_so_far(step: Step, context: Verification, until_s: Mapping[LaneId, float] | None = None) -> Iterable[Result]:
-    """``until_s``: the lanes that count, and up to when. A turn in progress would be judged on half of it."""
+def judged_so_far(
+    step: Step, context: Verification, until_s: Mapping[TrackId, float] | None = None
+) -> Iterable[Result]:
+    """``until_s``: the tracks that count, and up to when. A turn in progress would be judged on half of it."""
     if context.state.evidence is None:
         return ()
     evidence = context.state.evidence()
     if until_s is not None:
-        settled = [seen for seen in evidence.observations if seen.t_s <= until_s.get(lane_of(seen), -math.inf)]
+        settled = [seen for seen in evidence.observations if seen.t_s <= until_s.get(track_of(seen), -math.inf)]
         evidence = replace(evidence, observations=settled)
     return judge_step(step, context.steps, evidence, finished=False)
 
@@ -72,9 +74,9 @@ def results_of(step: Step, context: Verification, function: StepFunction) -> Ite
         yield from function(context)
     except SimError as error:
         evidence = [error.evidence] if error.evidence else []
-        yield unfinished(step).unknown("", error.what, *evidence, mend=error.next_step, origin=Origin.SIM)
+        yield unfinished(step).unknown("", error.what, *evidence, fix=error.next_step, origin=Origin.SIM)
     except Exception as error:  # noqa: BLE001 - a defect in one step must not cost the results of the others
         file = context.folder / f"{step}-traceback.txt"
         write_gated(file, GATE.redact(traceback.format_exc()))
         message = f"internal error in sim: {type(error).__name__}: {error}"
-        yield unfinished(step).unknown("", message, mend=f"report it with {file}", origin=Origin.SIM)
+        yield unfinished(step).unknown("", message, fix=f"report it with {file}", origin=Origin.SIM)

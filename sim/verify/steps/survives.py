@@ -33,10 +33,10 @@ from sim.verify.drills.plan import (
 )
 from sim.verify.drills.restart_limit import RestartLimit
 from sim.verify.drills.runner import record_skipped, with_answers
-from sim.verify.drills.schedule import Schedule, Turn
+from sim.verify.drills.schedule import Schedule, ScheduledTurn
 from sim.verify.drills.shapes import representatives
 from sim.verify.drills.shards import plan_of_shard
-from sim.verify.drills.side_by_side import LaneProgress, run_side_by_side
+from sim.verify.drills.side_by_side import TrackProgress, run_side_by_side
 from sim.verify.drills.survey import Survey
 from sim.verify.drills.table import chosen_drills, permissions_of
 from sim.verify.events import operations as ops
@@ -47,7 +47,7 @@ from sim.verify.observers.clients import explore
 from sim.verify.observers.journeys.observer import Journeys
 from sim.verify.observers.journeys.path import paths_of
 from sim.verify.options import NO_DRILLS, LiveOptions
-from sim.verify.report.time_spent import Phase
+from sim.verify.report.time_spent import RunPhase
 from sim.verify.steps.account import working_journeys, working_routes
 from sim.verify.steps.copies import Copies, count_copies, further_copies
 from sim.verify.steps.drill_site import DrillSite, still_running, survey_for_drills, with_connections
@@ -72,15 +72,15 @@ def survives(context: Verification) -> None:
         context.once(working_journeys)
         return
     grouping = Grouping.as_one(platform) if options.complete else Grouping.predict(platform)
-    progress = LaneProgress(Schedule(), context.say, partial(tell_between_drills, context))
+    progress = TrackProgress(Schedule(), context.say, partial(tell_between_drills, context))
     with further_copies(context, _copies_wanted(context, running, grouping), progress) as copies:
         journeys = context.once(working_journeys)
         if options.journeys:
             tell_so_far(Step.SURVIVES, context)
         with _prepared_for_drills(context, running, journeys, grouping, progress.schedule) as site:
             if site:
-                _run_lanes(site, copies, progress)
-                platform.stopwatch.begin(Phase.CHECKING, "the drills' results")
+                _run_tracks(site, copies, progress)
+                platform.stopwatch.begin(RunPhase.CHECKING, "the drills' results")
 
 
 def _allowed_drills(options: LiveOptions) -> list[Drill]:
@@ -148,10 +148,10 @@ def _is_first_shard(options: LiveOptions) -> bool:
     return options.shard is None or options.shard.number == 1
 
 
-def _run_lanes(site: DrillSite, copies: Copies, progress: LaneProgress) -> None:
-    """A single lane has the main thread, where Ctrl-C reaches it at once."""
+def _run_tracks(site: DrillSite, copies: Copies, progress: TrackProgress) -> None:
+    """A single track has the main thread, where Ctrl-C reaches it at once."""
     if len(site.groups) == 1 and not site.schedule.has_copies:
-        site.run_lane(site.platform, partial(tell_between_drills, site.context))
+        site.run_track(site.platform, partial(tell_between_drills, site.context))
         return
 
     def meanwhile() -> None:
@@ -165,19 +165,19 @@ def _run_lanes(site: DrillSite, copies: Copies, progress: LaneProgress) -> None:
 
     copies.first_site.set_result(site)
     site.platform.stopwatch.stop()
-    run_side_by_side([*site.lanes(progress), copies.await_removal], meanwhile=meanwhile, interrupt=interrupt)
+    run_side_by_side([*site.tracks(progress), copies.await_removal], meanwhile=meanwhile, interrupt=interrupt)
 
 
 def _numbered(groups: Sequence[Members]) -> dict[int, Members]:
     return dict(enumerate(groups, 1 if len(groups) > 1 else 0))
 
 
-def _turns(platform: Deployed, planned: Sequence[Planned], groups: Mapping[int, Members]) -> list[Turn]:
+def _turns(platform: Deployed, planned: Sequence[Planned], groups: Mapping[int, Members]) -> list[ScheduledTurn]:
     turns = []
     apart = _replicated_programs(platform)
     for group, members in groups.items():
         own = turns_of(plan_for(members, planned), apart, set(platform.delays))
-        turns += [Turn(drill, targets, group, number) for number, (drill, targets) in enumerate(own, 1)]
+        turns += [ScheduledTurn(drill, targets, group, number) for number, (drill, targets) in enumerate(own, 1)]
     return turns
 
 

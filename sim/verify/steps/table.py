@@ -11,7 +11,7 @@ from sim.errors import SimError
 from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.verify.checks.judge import LIVE_STEPS
 from sim.verify.context import Verification
-from sim.verify.report.time_spent import Phase
+from sim.verify.report.time_spent import RunPhase
 from sim.verify.steps.accepted import accepted
 from sim.verify.steps.documented import as_documented
 from sim.verify.steps.results import StepFunction, accounting_step, judged, results_of
@@ -69,7 +69,7 @@ def run_steps(context: Verification) -> Iterator[StepRun]:
         yield from (StepRun(step, ()) for step in context.steps if step not in running.steps)
         context.hooks.after_last_step()
     finally:
-        context.state.stopwatch.begin(Phase.CLEANUP, "the cluster")
+        context.state.stopwatch.begin(RunPhase.CLEANUP, "the cluster")
         try:
             context.state.resources.close()
         except SimError as error:
@@ -101,7 +101,7 @@ def _add_account(context: Verification, runs: list[StepRun]) -> None:
 
     step = accounting_step(context)
     index = context.steps.index(step)
-    context.state.stopwatch.begin(Phase.CHECKING, "symptoms")
+    context.state.stopwatch.begin(RunPhase.CHECKING, "symptoms")
     earlier = runs[index]
     for run in _timed_run(
         step, context, close, [result for result in earlier.results if result.rule == unfinished(step)]
@@ -117,7 +117,7 @@ def _without_idle_steps(context: Verification) -> Verification:
 
 def _run_step(step: Step, context: Verification) -> Iterator[StepRun]:
     context.say(f"{step.number} {step.question}")
-    context.state.stopwatch.begin(Phase.CHECKING, f"step {step.number}")
+    context.state.stopwatch.begin(RunPhase.CHECKING, f"step {step.number}")
     return _timed_run(step, context, STEPS[step])
 
 

@@ -37,7 +37,7 @@ def target_results(context: Verification, target: Target) -> Iterator[Result]:
         placement = place(target, applied.objects, context.say)
     except SimError as error:
         why, evidence = f"the scheduler gave no answer: {error.what}", filter(None, [error.evidence])
-        yield ASKED_OF_A_SERVER[0].unknown("", why, *evidence, origin=Origin.SIM, mend=error.next_step)
+        yield ASKED_OF_A_SERVER[0].unknown("", why, *evidence, origin=Origin.SIM, fix=error.next_step)
         yield from (not_checked(rule, NotChecked.NO_API_SERVER, why) for rule in ASKED_OF_A_SERVER[1:])
         return
     yield from rejection_results(target, applied, placement)

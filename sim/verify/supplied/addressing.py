@@ -16,11 +16,11 @@ from sim.manifests.read.encrypted import generated_password
 from sim.servers.discovered.container import Container, parse_image, text_of
 from sim.servers.discovered.managed import Account
 from sim.support.settings.supply_settings import ServerSettings
-from sim.verify.supplied.connections import Connection, ConnectionFinder, mentioned_store
-from sim.verify.supplied.drafts import Draft, Drafts
+from sim.verify.supplied.connections import ConnectionFinder, OutsideConnection, mentioned_store
+from sim.verify.supplied.drafts import Drafts, SecretDraft
 from sim.verify.supplied.guessing import MANAGED
 from sim.verify.supplied.made_up import made_up_value
-from sim.verify.supplied.names import DOTNET_CONNECTION, Role, words_of
+from sim.verify.supplied.names import DOTNET_CONNECTION, ConnectionPart, words_of
 
 _JDBC = frozenset({"JDBC", "SPRING", "QUARKUS", "FLYWAY", "LIQUIBASE", "KC"})
 """The words of a variable whose URL a Java program reads."""
@@ -63,7 +63,9 @@ class Addressing:
                     for name in set(names) - container.variables.keys():
                         draft.make_up(name, made_up_value(name))
 
-    def _usual_addresses(self, container: Container, draft: Draft, connections: Sequence[Connection]) -> list[str]:
+    def _usual_addresses(
+        self, container: Container, draft: SecretDraft, connections: Sequence[OutsideConnection]
+    ) -> list[str]:
         """The variables that the settings name, or else that for a kind of server which is mentioned but not named."""
         if configured := [name for name in self.settings if name.isupper()]:
             return configured
@@ -72,7 +74,7 @@ class Addressing:
         usual = {MANAGED[guess.store.name].url_variable} if guess else set()
         return list(usual - {MANAGED[store.name].url_variable for store in own})
 
-    def _address_for(self, connection: Connection, inventory: Inventory) -> Address:
+    def _address_for(self, connection: OutsideConnection, inventory: Inventory) -> Address:
         """What its open values are taken from."""
         host, managed = connection.address.host, MANAGED[connection.store.name]
         if server := self._server_in_cluster(connection, inventory):
@@ -86,7 +88,7 @@ class Addressing:
         account = Account("app", generated_password(), managed.defaults.database or image[:_MAX_DATABASE_NAME_LENGTH])
         return Address(f"{connection.store.name}.{MADE_UP_DOMAIN}", connection.store.port, account=account)
 
-    def _server_in_cluster(self, connection: Connection, inventory: Inventory) -> Server | None:
+    def _server_in_cluster(self, connection: OutsideConnection, inventory: Inventory) -> Server | None:
         """The one that its host names. For an open host: the most likely one of that kind in its namespace."""
         workload = connection.workload
         servers = [server for server in inventory.servers if server.kind == connection.store.kind and server.services]
@@ -99,16 +101,18 @@ class Addressing:
         words = set(words_of(f"{workload.name} {connection.variable}"))
         return max(candidates, key=lambda server: _likeness(server, words), default=None)
 
-    def _write(self, connection: Connection, address: Address) -> None:
+    def _write(self, connection: OutsideConnection, address: Address) -> None:
         account = address.account
-        is_one_value = Role.PORT not in connection.parts and re.search("ADDR(ESS)?(E?S)?$", connection.variable.upper())
+        is_one_value = ConnectionPart.PORT not in connection.parts and re.search(
+            "ADDR(ESS)?(E?S)?$", connection.variable.upper()
+        )
         texts = {
-            Role.URL: _url(connection, address),
-            Role.HOST: f"{address.host}:{address.port}" if is_one_value else address.host,
-            Role.PORT: str(address.port),
-            Role.USER: account.user,
-            Role.PASSWORD: account.password,
-            Role.DATABASE: account.database,
+            ConnectionPart.URL: _url(connection, address),
+            ConnectionPart.HOST: f"{address.host}:{address.port}" if is_one_value else address.host,
+            ConnectionPart.PORT: str(address.port),
+            ConnectionPart.USER: account.user,
+            ConnectionPart.PASSWORD: account.password,
+            ConnectionPart.DATABASE: account.database,
         }
         is_in_manifests = bool(connection.address.host) and address.host != connection.address.host
         for role, value in connection.parts.items():
@@ -136,19 +140,23 @@ def _address_of(server: Server) -> Address:
     return Address(service.host, port, account=account, options={_QUERY: query})
 
 
-def _url(connection: Connection, address: Address) -> str:
+def _url(connection: OutsideConnection, address: Address) -> str:
     account, managed = address.account, MANAGED[connection.store.name]
     if DOTNET_CONNECTION.search(connection.variable) and (text := _for_dotnet(connection, address)):
         return text
     place = f"{address.host}:{address.port}/{quote(account.database, safe='')}"
     if managed.loads_sql and not _JDBC.isdisjoint(words_of(connection.variable)):
-        login = "" if Role.USER in connection.parts else f"?user={account.user}&password={quote(account.password)}"
+        login = (
+            ""
+            if ConnectionPart.USER in connection.parts
+            else f"?user={account.user}&password={quote(account.password)}"
+        )
         return f"jdbc:{managed.scheme}://{place}{login}"
     login = f"{quote(account.user, safe='')}:{quote(account.password, safe='')}@" if account.password else ""
     return f"{managed.scheme}://{login}{place}{address.options.get(_QUERY, '')}"
 
 
-def _for_dotnet(connection: Connection, address: Address) -> str:
+def _for_dotnet(connection: OutsideConnection, address: Address) -> str:
     """Returns nothing for a server whose client there takes a URL."""
     account = address.account
     if MANAGED[connection.store.name].loads_sql:

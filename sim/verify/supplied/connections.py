@@ -15,11 +15,18 @@ from sim.servers.discovered.store import Store
 from sim.servers.stores import STORES
 from sim.support.settings.supply_settings import ServerSettings
 from sim.verify.supplied.guessing import MANAGED, Clues, KindGuess, guess_kind, store_named, stores_for_purpose
-from sim.verify.supplied.names import Role, read_name, words_of
+from sim.verify.supplied.names import ConnectionPart, read_name, words_of
 
 _COMMENT = re.compile(r"^[ \t]*(?:#|//|;).*", re.MULTILINE)
-_BESIDE_AN_ADDRESS = (Role.PORT, Role.USER, Role.PASSWORD, Role.DATABASE, Role.DRIVER, Role.TLS)
-_ADDRESSES = (Role.URL, Role.HOST)
+_BESIDE_AN_ADDRESS = (
+    ConnectionPart.PORT,
+    ConnectionPart.USER,
+    ConnectionPart.PASSWORD,
+    ConnectionPart.DATABASE,
+    ConnectionPart.DRIVER,
+    ConnectionPart.TLS,
+)
+_ADDRESSES = (ConnectionPart.URL, ConnectionPart.HOST)
 _SCHEMES_OF_ANY_KIND = frozenset({"", "tcp", "tls", "ssl", "ecto"})
 _MEANS_TLS = frozenset({"true", "1", "yes", "on", "tls", "ssl", "rediss", "amqps"})
 _NO_PASSWORD = frozenset({"null", "(null)"})
@@ -27,7 +34,7 @@ _NO_PASSWORD = frozenset({"null", "(null)"})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Connection:
+class OutsideConnection:
     """``variable`` has its address; it is empty for a URL in a command or a file. ``parts`` are where each is set.
 
     Without a host in ``address``, that is still to be chosen.
@@ -37,14 +44,14 @@ class Connection:
     container: Container
     variable: str
     address: Address
-    parts: Mapping[Role, Value]
+    parts: Mapping[ConnectionPart, Value]
     store: Store
     kind_is_guess: bool
 
     @property
     def source(self) -> Value:
         """What has its address."""
-        return self.parts.get(Role.URL) or self.parts[Role.HOST]
+        return self.parts.get(ConnectionPart.URL) or self.parts[ConnectionPart.HOST]
 
     @property
     def changed_url(self) -> str:
@@ -67,7 +74,7 @@ class Connection:
         """Whether it needs the TLS port of a server that has one of its own."""
         address, managed = self.address, MANAGED[self.store.name]
         signs = (address.scheme, *(address.options.get(name, "") for name in ("ssl", "tls")))
-        if any(sign.lower() in _MEANS_TLS for sign in (*signs, text_of(self.parts.get(Role.TLS)))):
+        if any(sign.lower() in _MEANS_TLS for sign in (*signs, text_of(self.parts.get(ConnectionPart.TLS)))):
             return managed.tls is not None
         return managed.tls is not None and managed.tls.is_meant_by(address.host, address.port)
 
@@ -80,13 +87,13 @@ class ConnectionFinder:
     settings: Mapping[str, ServerSettings]
     is_open: Callable[[Value], bool] = lambda _value: False
 
-    def connections(self) -> Iterator[Connection]:
+    def connections(self) -> Iterator[OutsideConnection]:
         """A CronJob uses the servers that are supplied for the other workloads, and gets none of its own."""
         for workload in self.inventory.workloads:
             for container in workload.containers if workload.id.kind != "CronJob" else ():
                 yield from filter(None, self._of_container(workload, container))
 
-    def _of_container(self, workload: Workload, container: Container) -> Iterator[Connection | None]:
+    def _of_container(self, workload: Workload, container: Container) -> Iterator[OutsideConnection | None]:
         for name in container.variables:
             value = container.variable(name.removesuffix("_FILE")) or Value(None)
             for role, address in self._addresses_in(name, value):
@@ -94,34 +101,39 @@ class ConnectionFinder:
         for value in (*container.words, *container.files.values()):
             for address in addresses_in(_COMMENT.sub("", text_of(value))):
                 if address.host:
-                    yield self._connection(workload, container, "", {Role.URL: value}, address)
+                    yield self._connection(workload, container, "", {ConnectionPart.URL: value}, address)
 
-    def _addresses_in(self, variable: str, value: Value) -> Iterator[tuple[Role, Address]]:
+    def _addresses_in(self, variable: str, value: Value) -> Iterator[tuple[ConnectionPart, Address]]:
         name, text = read_name(variable), text_of(value)
         role = name.role if name.prefix else None  # HOST and URL alone are a program's own
-        if variable in self.settings and role is not Role.URL:
-            role = Role.HOST
+        if variable in self.settings and role is not ConnectionPart.URL:
+            role = ConnectionPart.HOST
         if self.is_open(value):
-            yield from [(role, Address(""))] if role in {Role.URL, Role.HOST} else ()
+            yield from [(role, Address(""))] if role in {ConnectionPart.URL, ConnectionPart.HOST} else ()
         elif addresses := addresses_in(text):
-            yield from ((Role.URL, address) for address in addresses if address.host)
-        elif role in {Role.URL, Role.HOST}:
-            yield from ((Role.HOST, address) for address in plain_addresses(text))
+            yield from ((ConnectionPart.URL, address) for address in addresses if address.host)
+        elif role in {ConnectionPart.URL, ConnectionPart.HOST}:
+            yield from ((ConnectionPart.HOST, address) for address in plain_addresses(text))
 
     def _connection(
-        self, workload: Workload, container: Container, variable: str, parts: Mapping[Role, Value], address: Address
-    ) -> Connection | None:
+        self,
+        workload: Workload,
+        container: Container,
+        variable: str,
+        parts: Mapping[ConnectionPart, Value],
+        address: Address,
+    ) -> OutsideConnection | None:
         if address.scheme not in _SCHEMES_OF_ANY_KIND and not store_named([address.scheme.upper()]):
             return None
         (source,) = parts.values()
         prefix = read_name(variable).prefix
         beside = {role: value for role in _BESIDE_AN_ADDRESS if (value := _beside(container, prefix, role))}
         known = {role: text_of(value) for role, value in beside.items() if not self.is_open(value)}
-        is_only_a_host = Role.HOST in parts or read_name(variable).role is Role.HOST
-        port = address.port or (port_of(known.get(Role.PORT, "")) if is_only_a_host else 0)
-        is_of_a_database = Role.URL in parts and address.host and address.scheme in {"", "ecto"}
+        is_only_a_host = ConnectionPart.HOST in parts or read_name(variable).role is ConnectionPart.HOST
+        port = address.port or (port_of(known.get(ConnectionPart.PORT, "")) if is_only_a_host else 0)
+        is_of_a_database = ConnectionPart.URL in parts and address.host and address.scheme in {"", "ecto"}
         clues = Clues(
-            driver=known.get(Role.DRIVER, ""),
+            driver=known.get(ConnectionPart.DRIVER, ""),
             prefix=(*prefix, "DB") if is_of_a_database else prefix,
             port=port,
             host=address.host,
@@ -134,13 +146,13 @@ class ConnectionFinder:
         guess = self._kind_of(variable, address, clues)
         if guess is None:
             return None
-        password = text_of(beside.get(Role.PASSWORD))
+        password = text_of(beside.get(ConnectionPart.PASSWORD))
         account = Account(
-            address.account.user or text_of(beside.get(Role.USER)),
+            address.account.user or text_of(beside.get(ConnectionPart.USER)),
             address.account.password or ("" if password in _NO_PASSWORD else password),
-            address.account.database or text_of(beside.get(Role.DATABASE)),
+            address.account.database or text_of(beside.get(ConnectionPart.DATABASE)),
         )
-        return Connection(
+        return OutsideConnection(
             workload=workload,
             container=container,
             variable=variable,
@@ -166,7 +178,7 @@ class ConnectionFinder:
         return [*own, *(server.software for server in servers if server.workload.namespace == workload.namespace)]
 
 
-def _beside(container: Container, prefix: tuple[str, ...], role: Role) -> Value | None:
+def _beside(container: Container, prefix: tuple[str, ...], role: ConnectionPart) -> Value | None:
     """The value in that role that belongs to an address: of the same prefix, or else of a more general one.
 
     ``DB_USER`` and ``POSTGRES_USER`` belong to ``DB_READ_HOST``, but ``USER`` and ``REDIS_USER`` do not.

@@ -10,7 +10,7 @@ from pathlib import PurePosixPath
 
 from sim.cluster.operators.external_secrets import target_secret
 from sim.errors import BadInput
-from sim.manifests.audit.absent import Absent
+from sim.manifests.audit.absent import AbsentObject
 from sim.manifests.audit.audited import members
 from sim.manifests.audit.pod_references import required_by
 from sim.manifests.discover.containers import at, content_of
@@ -30,7 +30,7 @@ _ENV_FROM = {"secretRef": "Secret", "configMapRef": "ConfigMap"}
 
 
 @dataclass(slots=True, repr=False, eq=False)
-class Draft:
+class SecretDraft:
     """``made_up``: the keys whose values nobody has given. ``open``: those of them that may still be replaced.
 
     ``written`` is a Secret of the manifests whose values are encrypted, and ``is_external`` that of an ExternalSecret.
@@ -85,10 +85,10 @@ class Draft:
 class Drafts:
     """All drafts of one deployment, each with the keys that its pods are seen to read."""
 
-    def __init__(self, inventory: Inventory, absent: list[Absent], given: Given) -> None:
+    def __init__(self, inventory: Inventory, absent: list[AbsentObject], given: Given) -> None:
         self._given = given
         drafts = [
-            *(Draft(each.id, _written_values(each.id, inventory)) for each in absent if each.id.kind in HOLDERS),
+            *(SecretDraft(each.id, _written_values(each.id, inventory)) for each in absent if each.id.kind in HOLDERS),
             *_of_external_secrets(inventory),
             *_of_encrypted_secrets(inventory),
         ]
@@ -100,10 +100,10 @@ class Drafts:
                 draft.give(key, value)
                 draft.is_incomplete = False
 
-    def __iter__(self) -> Iterator[Draft]:
+    def __iter__(self) -> Iterator[SecretDraft]:
         return iter(self._by_id.values())
 
-    def of(self, value: Value) -> Draft | None:
+    def of(self, value: Value) -> SecretDraft | None:
         """The draft that has exactly this value. A text that is only composed of it has the same source."""
         draft = self._by_id.get(_key_of(value.source)) if value.source else None
         return draft if draft and draft.values.get(value.key) == value.text else None
@@ -112,11 +112,11 @@ class Drafts:
         draft = self.of(value)
         return draft is not None and value.key in draft.open
 
-    def used_by(self, workload: Workload) -> list[Draft]:
+    def used_by(self, workload: Workload) -> list[SecretDraft]:
         keys = dict.fromkeys((workload.namespace, each.kind, each.name) for each in required_by(workload))
         return [self._by_id[key] for key in keys if key in self._by_id]
 
-    def read_whole(self, workload: Workload, container: Container) -> Iterator[Draft]:
+    def read_whole(self, workload: Workload, container: Container) -> Iterator[SecretDraft]:
         """Those of unknown keys that the container takes as its environment."""
         for _, source in members(container.spec, (), "envFrom"):
             for reference, kind in _ENV_FROM.items():
@@ -142,7 +142,7 @@ class Drafts:
             if reference.key and (draft := self._by_id.get((workload.namespace, reference.kind, reference.name))):
                 self._add_key(draft, reference.key)
 
-    def _add_key(self, draft: Draft, key: str, variable: str = "") -> None:
+    def _add_key(self, draft: SecretDraft, key: str, variable: str = "") -> None:
         """A key that an object in the manifests lacks is a mistake, and is not added."""
         if draft.is_absent:
             draft.make_up(key, made_up_value(key, variable))
@@ -150,7 +150,7 @@ class Drafts:
         if given is not None and key in draft.made_up:
             draft.give(key, given)
 
-    def _mounted_keys(self, workload: Workload, container: Container) -> Iterator[tuple[Draft, str]]:
+    def _mounted_keys(self, workload: Workload, container: Container) -> Iterator[tuple[SecretDraft, str]]:
         """The keys of whole volumes that the container names as files, or those of a certificate."""
         volumes = {str(volume.get("name")): volume for _, volume in members(workload.spec, (), "volumes")}
         named = [word for value in (*container.variables.values(), *container.words) for word in _paths_in(value)]
@@ -183,22 +183,22 @@ def _key_of(object_id: ObjectId) -> tuple[str, str, str]:
     return object_id.created_in, object_id.kind, object_id.name
 
 
-def _of_encrypted_secrets(inventory: Inventory) -> Iterator[Draft]:
+def _of_encrypted_secrets(inventory: Inventory) -> Iterator[SecretDraft]:
     for object_id, secret in inventory.of("Secret"):
         content = content_of("Secret", secret)
-        draft = Draft(object_id, written=secret, is_changed=False)
+        draft = SecretDraft(object_id, written=secret, is_changed=False)
         for key in content.keys() & generated_keys(secret):
             draft.make_up(key, content[key])
         if draft.values:
             yield draft
 
 
-def _of_external_secrets(inventory: Inventory) -> Iterator[Draft]:
+def _of_external_secrets(inventory: Inventory) -> Iterator[SecretDraft]:
     """One whose keys or templates sim cannot work out is like a Secret that is absent."""
     written = {_key_of(object_id) for object_id, _ in inventory.of("Secret")}
     for object_id, external in inventory.of("ExternalSecret"):
         name = str(at(external, "spec", "target", "name") or object_id.name)
-        draft = Draft(ObjectId(object_id.namespace, "Secret", name))
+        draft = SecretDraft(ObjectId(object_id.namespace, "Secret", name))
         if _key_of(draft.id) in written:
             continue
         for key, value in _rendered(external).items():

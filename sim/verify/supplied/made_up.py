@@ -7,15 +7,15 @@ import re
 from sim.manifests.discover.supplied import MADE_UP_DOMAIN
 from sim.manifests.read.encrypted import PARSED_BY_API_SERVER, generated_password
 from sim.verify.supplied.authority import authority_certificate, issue
-from sim.verify.supplied.names import Role, read_name, words_of
+from sim.verify.supplied.names import ConnectionPart, read_name, words_of
 
 _UNKNOWN_HOST = f"unknown.{MADE_UP_DOMAIN}"
 _BY_ROLE = {
-    Role.URL: f"http://{_UNKNOWN_HOST}",
-    Role.HOST: _UNKNOWN_HOST,
-    Role.PORT: "8080",
-    Role.USER: "app",
-    Role.DATABASE: "app",
+    ConnectionPart.URL: f"http://{_UNKNOWN_HOST}",
+    ConnectionPart.HOST: _UNKNOWN_HOST,
+    ConnectionPart.PORT: "8080",
+    ConnectionPart.USER: "app",
+    ConnectionPart.DATABASE: "app",
 }
 _BY_LAST_WORDS = {
     "SENTRY_DSN": f"http://sim@{_UNKNOWN_HOST}/1",
@@ -58,6 +58,6 @@ def _by_meaning(name: str) -> str | None:
         if re.search(f"(?:^|_)(?:{ending})$", joined):
             return value
     role = read_name(name).role
-    if role is Role.PASSWORD:
+    if role is ConnectionPart.PASSWORD:
         return generated_password()
     return _BY_ROLE.get(role) if role else None

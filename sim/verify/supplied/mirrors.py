@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.manifests.audit.absent import Absent
+from sim.manifests.audit.absent import AbsentObject
 from sim.manifests.audit.pod_references import required_by
 from sim.manifests.discover.containers import content_of
 from sim.manifests.discover.inventory import Inventory
@@ -13,7 +13,7 @@ from sim.manifests.read.values import mapping
 from sim.support.object_id import ObjectId
 
 
-def mirrors_in(inventory: Inventory) -> tuple[Objects, list[Absent]]:
+def mirrors_in(inventory: Inventory) -> tuple[Objects, list[AbsentObject]]:
     """Returns the copies that pods read, and those of them whose content is not known."""
     read = {
         ObjectId(workload.namespace, reference.kind, reference.name)
@@ -29,5 +29,5 @@ def mirrors_in(inventory: Inventory) -> tuple[Objects, list[Absent]]:
             metadata = {**mapping(original.get("metadata")), "name": copy.name, "namespace": copy.created_in}
             copies[copy] = {**original, "metadata": metadata}
         else:
-            unknown.append(Absent(copy, (), None))
+            unknown.append(AbsentObject(copy, (), None))
     return copies, unknown

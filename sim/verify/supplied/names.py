@@ -12,7 +12,7 @@ DOTNET_CONNECTION = re.compile("CONNECTION_?STRINGS_", re.IGNORECASE)
 _CAMEL_CASE = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
 
 
-class Role(StrEnum):
+class ConnectionPart(StrEnum):
     """A part of a connection. The value matches the end of a name, and the first that does holds."""
 
     URL = "URL|URI|DSN|CONNECTION_?STRING"
@@ -30,7 +30,7 @@ class Role(StrEnum):
 class Name:
     """``ORDERS_DB_HOST`` has the role ``HOST``, and the ``prefix`` ORDERS and DB."""
 
-    role: Role | None
+    role: ConnectionPart | None
     prefix: tuple[str, ...]
 
 
@@ -45,9 +45,9 @@ def read_name(name: str) -> Name:
     joined = "_".join(words_of(name)).removesuffix("_FILE")
     if entry := DOTNET_CONNECTION.search(joined):
         words = words_of(joined[entry.end() :])
-        return Name(Role.URL, (*words, "DB") if "DEFAULT" in words else tuple(words))
-    for role in Role:
+        return Name(ConnectionPart.URL, (*words, "DB") if "DEFAULT" in words else tuple(words))
+    for role in ConnectionPart:
         if ending := re.search(f"(?:^|_)(?:{role})$", joined):
             prefix = tuple(words_of(joined[: ending.start()]))
-            return Name(Role.DATABASE if role is Role.VIRTUAL_HOST else role, prefix)
+            return Name(ConnectionPart.DATABASE if role is ConnectionPart.VIRTUAL_HOST else role, prefix)
     return Name(None, tuple(words_of(joined)))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from sim.manifests.audit.absent import Absent
+from sim.manifests.audit.absent import AbsentObject
 from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.operated import operator_of
@@ -13,13 +13,13 @@ from sim.support.object_id import ObjectId
 from sim.verify.supplied.drafts import Drafts
 
 
-def absent_accounts(inventory: Inventory) -> Iterator[Absent]:
+def absent_accounts(inventory: Inventory) -> Iterator[AbsentObject]:
     """Not one whose name is close to that of a Secret in the manifests."""
     for secret in _users_by_secret(inventory):
         beside = (other for other, _ in inventory.of("Secret", "ExternalSecret"))
         names = [other.name for other in beside if other.created_in == secret.namespace]
         if secret.name not in names and not misspelling_of(secret.name, names):
-            yield Absent(secret, (), None)
+            yield AbsentObject(secret, (), None)
 
 
 def settle_accounts(inventory: Inventory, drafts: Drafts) -> None:

@@ -19,7 +19,7 @@ from sim.servers.discovered.managed import Account
 from sim.servers.discovered.store import Store
 from sim.servers.stores import STORES
 from sim.support.settings.supply_settings import ServerSettings
-from sim.verify.supplied.connections import Connection
+from sim.verify.supplied.connections import OutsideConnection
 from sim.verify.supplied.guessing import MANAGED, MOST_COMMON_DATABASE, Clues, guess_kind
 from sim.verify.supplied.names import words_of
 
@@ -39,7 +39,7 @@ class OutsideServer:
     key: str
     settings: ServerSettings | None
     hosts: list[str] = field(default_factory=list)
-    connections: list[Connection] = field(default_factory=list)
+    connections: list[OutsideConnection] = field(default_factory=list)
 
     @property
     def accounts(self) -> list[Account]:
@@ -80,19 +80,19 @@ class Outside:
     """
 
     def __init__(
-        self, inventory: Inventory, connections: Sequence[Connection], settings: Mapping[str, ServerSettings]
+        self, inventory: Inventory, connections: Sequence[OutsideConnection], settings: Mapping[str, ServerSettings]
     ) -> None:
         self._settings = settings
         self._services, self._namespaces = by_name(inventory.services), namespaces_of(inventory.objects)
         self.servers: list[OutsideServer] = []
-        self.misspelt: list[Connection] = []
+        self.misspelt: list[OutsideConnection] = []
         leaving = [(host, connection) for connection in connections if (host := self._outside_host(connection))]
         uses = Counter(host for host, _ in leaving)
         for host, connection in sorted(leaving, key=lambda pair: (_is_another_entrance(pair[1]), -uses[pair[0]])):
             self._add(host, connection)
         self._add_those_of_settings_alone()
 
-    def _outside_host(self, connection: Connection) -> str:
+    def _outside_host(self, connection: OutsideConnection) -> str:
         """The name under which it leaves the cluster; empty if it does not."""
         host, workload = connection.address.host, connection.workload
         service = resolve(host, workload.namespace, self._services)
@@ -115,11 +115,11 @@ class Outside:
             return True
         return len(labels) == 2 and labels[1] not in _TOP_LEVEL_DOMAINS
 
-    def _settings_of(self, host: str, connection: Connection) -> ServerSettings | None:
+    def _settings_of(self, host: str, connection: OutsideConnection) -> ServerSettings | None:
         names = (host, connection.address.host, connection.variable)
         return next((self._settings[name] for name in names if name in self._settings), None)
 
-    def _add(self, host: str, connection: Connection) -> None:
+    def _add(self, host: str, connection: OutsideConnection) -> None:
         settings = self._settings_of(host, connection)
         server = next((server for server in self.servers if _leads_to(server, host, connection)), None)
         known = [name for other in self.servers for name in other.hosts]
@@ -155,7 +155,7 @@ class Outside:
             self.servers.append(OutsideServer(store, name, settings, [name]))
 
 
-def _leads_to(server: OutsideServer, host: str, connection: Connection) -> bool:
+def _leads_to(server: OutsideServer, host: str, connection: OutsideConnection) -> bool:
     """By the same host, or by a peer's, a replica's or a pooler's: a second server would lack the data."""
     if server.store.kind != connection.store.kind:
         return False
@@ -167,7 +167,7 @@ def _leads_to(server: OutsideServer, host: str, connection: Connection) -> bool:
     return host in server.hosts or is_same
 
 
-def _is_another_entrance(connection: Connection) -> bool:
+def _is_another_entrance(connection: OutsideConnection) -> bool:
     return not _ANOTHER_ENTRANCE.isdisjoint(words_of(f"{connection.variable} {connection.address.host}"))
 
 

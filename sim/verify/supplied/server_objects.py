@@ -25,7 +25,7 @@ from sim.servers.discovered.managed import (
 )
 from sim.support.object_id import ObjectId
 from sim.verify.supplied.authority import authority_certificate, issue
-from sim.verify.supplied.connections import Connection
+from sim.verify.supplied.connections import OutsideConnection
 from sim.verify.supplied.given import read_dump
 from sim.verify.supplied.guessing import MANAGED
 from sim.verify.supplied.outside import OutsideServer, is_address
@@ -148,7 +148,7 @@ class SuppliedServer:
         return self._object("apps/v1", "StatefulSet", self.name) | {"spec": spec}
 
 
-def _insists_on_scram(connection: Connection) -> bool:
+def _insists_on_scram(connection: OutsideConnection) -> bool:
     address = connection.address
     binding = address.options.get("channelbinding") or text_of(connection.container.variable("PGCHANNELBINDING"))
     insists = binding.lower() == "require" or "scram" in address.options.get("requireauth", "")

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from sim.cluster.resources import Object
-from sim.manifests.audit.absent import Absent, absent_objects
+from sim.manifests.audit.absent import AbsentObject, absent_objects
 from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.pod_references import required_by
 from sim.manifests.discover.containers import at
@@ -25,8 +25,8 @@ from sim.support.wording import counted, listed
 from sim.verify.events.start import Guess
 from sim.verify.report.supplied import NODE_POOL, SERVER, SuppliedRow
 from sim.verify.supplied.addressing import Addressing
-from sim.verify.supplied.connections import Connection, ConnectionFinder
-from sim.verify.supplied.drafts import Draft, Drafts
+from sim.verify.supplied.connections import ConnectionFinder, OutsideConnection
+from sim.verify.supplied.drafts import Drafts, SecretDraft
 from sim.verify.supplied.editing import Edits
 from sim.verify.supplied.given import Given, table_names
 from sim.verify.supplied.guessing import MANAGED
@@ -93,7 +93,7 @@ def supplies_for(unit: Unit, settings: SupplySettings) -> Supplies:
     )
 
 
-def _absent_by_design(unit: Unit, given: Given) -> Iterator[Absent]:
+def _absent_by_design(unit: Unit, given: Given) -> Iterator[AbsentObject]:
     """Not a mistake, unless the settings say otherwise, and not what an operator or a Job of the manifests makes."""
     audited = Audited(unit.manifests)
     running = {workload.id for workload in unit.inventory.workloads}
@@ -107,18 +107,18 @@ def _absent_by_design(unit: Unit, given: Given) -> Iterator[Absent]:
             yield absent
 
 
-def _drafts_to_supply(drafts: Drafts, *, has_servers: bool) -> list[Draft]:
+def _drafts_to_supply(drafts: Drafts, *, has_servers: bool) -> list[SecretDraft]:
     """The Secrets of ExternalSecrets go all or none: those from the operator's stand-in would have other passwords."""
     takes_over = has_servers or any(draft.is_changed for draft in drafts)
     return [draft for draft in drafts if draft.is_changed or (draft.is_external and takes_over)]
 
 
-def _given_values(drafts: Sequence[Draft]) -> set[str]:
+def _given_values(drafts: Sequence[SecretDraft]) -> set[str]:
     """Also those of ConfigMaps: an env file does not say which of its values are secret."""
     return {text for draft in drafts for key, text in draft.values.items() if text and key not in draft.made_up}
 
 
-def _row_of(draft: Draft) -> SuppliedRow:
+def _row_of(draft: SecretDraft) -> SuppliedRow:
     counts = {"given": len(draft.values.keys() - draft.made_up), "made up": len(draft.made_up)}
     parts = [f"{counted(count, 'key')} {how}" for how, count in counts.items() if count]
     if draft.is_incomplete:
@@ -149,11 +149,11 @@ def _add_servers(servers: Sequence[SuppliedServer], inventory: Inventory, edits:
         yield SuppliedRow(SERVER, server.name, detail, subject=str(server.id))
 
 
-def _lacking_for(connections: Sequence[Connection]) -> str:
+def _lacking_for(connections: Sequence[OutsideConnection]) -> str:
     return listed(sorted({MANAGED[each.store.name].lacks(each.settings) for each in connections} - {""}))
 
 
-def _add_other_objects(absent: Sequence[Absent], edits: Edits) -> Iterator[SuppliedRow]:
+def _add_other_objects(absent: Sequence[AbsentObject], edits: Edits) -> Iterator[SuppliedRow]:
     for object_id in (each.id for each in absent if each.id.kind in _SPECS_OF_OTHER_KINDS):
         metadata = {"name": object_id.name, "namespace": object_id.namespace}
         edits.add(
@@ -170,7 +170,9 @@ def _add_node_pools(inventory: Inventory, edits: Edits) -> Iterator[SuppliedRow]
     return (SuppliedRow(NODE_POOL, pool, f"all nodes, for {listed(names)}") for pool, names in members.items())
 
 
-def _guesses_of(workload: Workload, drafts: Sequence[Draft], servers: Sequence[SuppliedServer]) -> Iterator[Guess]:
+def _guesses_of(
+    workload: Workload, drafts: Sequence[SecretDraft], servers: Sequence[SuppliedServer]
+) -> Iterator[Guess]:
     for server in servers:
         outside = server.outside
         if own_connections := [each for each in outside.connections if each.workload.id == workload.id]:
@@ -185,7 +187,7 @@ def _guesses_of(workload: Workload, drafts: Sequence[Draft], servers: Sequence[S
             yield Guess(holder=draft.id.name, keys=tuple(keys), readers=readers, has_all_keys=not draft.is_incomplete)
 
 
-def _readers_of(draft: Draft, workload: Workload) -> Iterator[str]:
+def _readers_of(draft: SecretDraft, workload: Workload) -> Iterator[str]:
     """Yields the variables that have its made-up values, and the paths at which it is mounted."""
     volumes = [at(each, "name") for each in entries(workload.spec.get("volumes")) if draft.id.name in texts_in(each)]
     for container in workload.containers:

@@ -19,7 +19,7 @@ from sim.result import Step
 from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.cluster.not_ready import Cause
+from sim.verify.cluster.not_ready import NotReadyCause
 from sim.verify.cluster.recorder import outcome_of
 from sim.verify.context import Verification
 from sim.verify.deployment.adaptations import adapt
@@ -223,7 +223,7 @@ class _UpgradeDrill:
             )
         return not is_broken and str(workload.id) not in self.never_start
 
-    def _apply(self, awaited: Sequence[Workload]) -> dict[ObjectId, Cause]:
+    def _apply(self, awaited: Sequence[Workload]) -> dict[ObjectId, NotReadyCause]:
         """Applies the new version, and returns why each workload that is not rolled out is not.
 
         It waits twice: a client may be Ready with its new pods before its server has stopped.
@@ -243,13 +243,15 @@ class _UpgradeDrill:
             goal="to be rolled out",
         )
 
-    def _record_rollout(self, workload: Workload, cause: Cause | None) -> None:
+    def _record_rollout(self, workload: Workload, cause: NotReadyCause | None) -> None:
         after = self.transition.after
         replaced = self.transition.is_replaced(workload)
         if cause is None and not replaced and not self.transition.update.changes(workload.created_for or workload.id):
             return
         if cause is not None and after.view.is_complete(workload) and cause.reason == "NoPod":
-            cause = Cause("NotListening", "its pods are Ready, but it does not listen, or its rollout does not end")
+            cause = NotReadyCause(
+                "NotListening", "its pods are Ready, but it does not listen, or its rollout does not end"
+            )
         self.transition.recorder.record(
             Upgraded(
                 target=str(workload.id),

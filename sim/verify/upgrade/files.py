@@ -10,7 +10,7 @@ from sim.history import Outcome
 from sim.manifests.discover.left_volumes import application_successions, data_mounts, left_volumes
 from sim.manifests.discover.model import Workload
 from sim.servers.discovered.container import Mount
-from sim.servers.discovered.usage import Role
+from sim.servers.discovered.usage import LocationRole
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
@@ -95,7 +95,7 @@ def _mounts(application: OldFiles, old: Snapshot, new: Snapshot) -> Iterator[Mou
             is_still_mounted=new.mounts(old.storage_at(mount_point)),
             moved=application.moves.get(volume.path, ""),
             is_replaced=_is_replaced(volume, old.storage_at(mount_point), new),
-            has_only_transient_files=roles == {Role.TRANSIENT},
+            has_only_transient_files=roles == {LocationRole.TRANSIENT},
         )
 
 

@@ -17,7 +17,7 @@ from sim.verify.checks.accepted.accounts import client_accounts
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
-from sim.verify.events.upgrade import Login
+from sim.verify.events.upgrade import LoginAttempt
 from sim.verify.observers.servers.ledgers import open_ledger
 
 _LEDGER = "login"
@@ -26,7 +26,7 @@ _REFUSED_LOGIN_TIMEOUT_S, _SILENT_SERVER_TIMEOUT_S = 8.0, 30.0
 
 
 @dataclass(frozen=True, slots=True)
-class Account:
+class ClientAccount:
     """A login to a server. ``client`` has it; None for the server's own. ``is_stale``: only old pods have it."""
 
     credentials: Credentials
@@ -40,21 +40,21 @@ class Account:
         return tuple(value.text if value else None for value in values)
 
 
-Accounts = Mapping[str, Account]
+Accounts = Mapping[str, ClientAccount]
 """By what a report calls them, which is the same on both sides."""
 
 
-def accounts_of(server: Server, inventory: Inventory) -> dict[str, Account]:
+def accounts_of(server: Server, inventory: Inventory) -> dict[str, ClientAccount]:
     """The accounts of the server and of its clients whose values are known."""
     credentials = server.credentials
-    accounts: dict[str, Account] = {}
+    accounts: dict[str, ClientAccount] = {}
     if credentials.user or not credentials.root_user:
-        accounts["its own account"] = Account(credentials)
+        accounts["its own account"] = ClientAccount(credentials)
     if credentials.root_user and credentials.root_password:
         as_root = replace(credentials, user=credentials.root_user, password=credentials.root_password)
-        accounts["its administrator"] = Account(as_root)
+        accounts["its administrator"] = ClientAccount(as_root)
     for client, variable, client_credentials in client_accounts(server, inventory):
-        accounts[f"{variable} of {client.name}"] = Account(client_credentials, client)
+        accounts[f"{variable} of {client.name}"] = ClientAccount(client_credentials, client)
     return {name: account for name, account in accounts.items() if not _has_unknown_value(account.credentials)}
 
 
@@ -65,7 +65,9 @@ def _has_unknown_value(credentials: Credentials) -> bool:
     )
 
 
-def accounts_in_use(old: Accounts, new: Accounts, replaced: Collection[ObjectId]) -> Iterator[tuple[str, Account]]:
+def accounts_in_use(
+    old: Accounts, new: Accounts, replaced: Collection[ObjectId]
+) -> Iterator[tuple[str, ClientAccount]]:
     """The new accounts, and the old ones of clients that were not restarted."""
     for name, account in new.items():
         yield name, account
@@ -73,7 +75,7 @@ def accounts_in_use(old: Accounts, new: Accounts, replaced: Collection[ObjectId]
             yield name, replace(old[name], is_stale=True)
 
 
-def log_in(platform: Deployed, server: Server, account: Account, *, insists: bool) -> tuple[Outcome, str]:
+def log_in(platform: Deployed, server: Server, account: ClientAccount, *, insists: bool) -> tuple[Outcome, str]:
     """Tries the account, and returns the outcome with the server's message.
 
     FAILED: the server refuses it. INDETERMINATE: it does not answer. ``insists``: a refusal is retried for a while.
@@ -98,13 +100,15 @@ def log_in(platform: Deployed, server: Server, account: Account, *, insists: boo
     return poll(attempt, clock, deadline_s=_SILENT_SERVER_TIMEOUT_S, satisfied=is_settled, poll_s=1.0)
 
 
-def untried_login(subject: ObjectId, phase: str, account_name: str) -> Login:
+def untried_login(subject: ObjectId, phase: str, account_name: str) -> LoginAttempt:
     """The event of a login that has no answer yet."""
-    return Login(target=str(subject), outcome=Outcome.INDETERMINATE, phase=phase, account=account_name, message="")
+    return LoginAttempt(
+        target=str(subject), outcome=Outcome.INDETERMINATE, phase=phase, account=account_name, message=""
+    )
 
 
 def try_accounts(
-    platform: Deployed, recorder: Recorder, server: Server, tries: Collection[tuple[Account, Login]]
+    platform: Deployed, recorder: Recorder, server: Server, tries: Collection[tuple[ClientAccount, LoginAttempt]]
 ) -> None:
     """Logs in with each account, and records its event with the answer. Equal accounts share one login."""
     answers: dict[object, tuple[Outcome, str]] = {}

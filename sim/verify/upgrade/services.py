@@ -22,7 +22,7 @@ from sim.verify.deployment.deploy import deployed
 from sim.verify.events.clients import RouteTried
 from sim.verify.events.upgrade import Answers, FailingAnswer
 from sim.verify.observers.http.http_requests import answer_fields, ask_pods, find_routes
-from sim.verify.observers.http.request_paths import Route
+from sim.verify.observers.http.request_paths import ServicePath
 
 _SAMPLE_INTERVAL_S = 0.1
 _RECONNECT_TIMEOUT_S = 60.0
@@ -119,7 +119,7 @@ def answers_when_fresh(new: Verification) -> list[RouteTried]:
 def await_answers(
     new: Deployed,
     recorder: Recorder,
-    routes: Sequence[Route],
+    routes: Sequence[ServicePath],
     workloads: Collection[Workload],
     when_fresh: Sequence[RouteTried],
 ) -> None:
@@ -156,7 +156,7 @@ def _has_worked(answer: FailingAnswer, tries: Sequence[RouteTried]) -> bool | No
     return False if any(tried.failure or tried.status >= HTTPStatus.INTERNAL_SERVER_ERROR for tried in same) else None
 
 
-def _kept_routes(routes: Sequence[Route], new: Inventory) -> list[Route]:
+def _kept_routes(routes: Sequence[ServicePath], new: Inventory) -> list[ServicePath]:
     """The old routes whose Service and port the new side still has, as that side has them."""
     services = {service.id: service for service in new.services}
     return [
@@ -169,7 +169,7 @@ def _kept_routes(routes: Sequence[Route], new: Inventory) -> list[Route]:
 
 
 def _await_recovery(
-    new: Deployed, clock: Clock, workloads: Sequence[Workload], routes: Sequence[Route]
+    new: Deployed, clock: Clock, workloads: Sequence[Workload], routes: Sequence[ServicePath]
 ) -> Mapping[ObjectId, FailingAnswer]:
     """Asks the failing workloads again until time is up. Returns a failed answer of each that still fails."""
     failing = _failed_answers(new, workloads, routes)
@@ -185,7 +185,7 @@ def _await_recovery(
 
 
 def _failed_answers(
-    new: Deployed, workloads: Sequence[Workload], routes: Sequence[Route]
+    new: Deployed, workloads: Sequence[Workload], routes: Sequence[ServicePath]
 ) -> Mapping[ObjectId, FailingAnswer]:
     pods = [(workload, pod) for workload in workloads for pod in new.view.ready_pods(workload)]
     return {

@@ -14,7 +14,7 @@ from sim.manifests.read.manifest_set import in_cluster
 from sim.manifests.read.objects import Objects
 from sim.manifests.units.finding import Unit
 from sim.result import Result, Step, StepRun, unfinished
-from sim.verify.checks.judge import Evidence, judge_step
+from sim.verify.checks.judge import VerifyEvidence, judge_step
 from sim.verify.checks.predicted.upgrade import upgrade_results
 from sim.verify.context import Verification
 from sim.verify.events import operations as ops
@@ -171,7 +171,7 @@ def _from_outside(side: Verification, other: Verification) -> Objects:
     return {known: data for known, data in objects if is_supplied(known) or in_cluster(known) in written_there}
 
 
-def _with_drill_left_out(evidence: Evidence, why: str) -> Evidence:
+def _with_drill_left_out(evidence: VerifyEvidence, why: str) -> VerifyEvidence:
     at_s = max((observation.t_s for observation in evidence.observations), default=0.0)
     event = UpgradeLeftOut(target="", outcome=Outcome.OK, why=why)
     detail = event.to_detail(redact=lambda text: text)  # it has no free text

@@ -13,7 +13,7 @@ from sim.result import Place, Result, Step, StepRun
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.checks.survives.data.durability import WRITES_LOST
-from sim.verify.report.formats.terminal import View
+from sim.verify.report.formats.terminal import TerminalView
 from sim.verify.report.model import Report
 from sim.verify.report.rows import ServerRow
 from sim.verify.report.write import PAGE_FILE, write_report
@@ -68,7 +68,7 @@ def _failures(subject: str, number: int) -> Iterator[Result]:
             f"{rows} of {rows} acknowledged rows were lost when its {drill}.",
             aspect=drill,
             place=place,
-            mend="Keep /var/lib/mysql on a PersistentVolumeClaim.",
+            fix="Keep /var/lib/mysql on a PersistentVolumeClaim.",
             numbers={"lost": rows, "acknowledged": rows},
             facts=on_empty_dir,
         )
@@ -80,7 +80,7 @@ def measure(rounds: int, reports: Path) -> None:
         with tempfile.TemporaryDirectory(prefix="sim-bench-") as folder:
             began_s = time.perf_counter()
             write_report(report, Path(folder))
-            View(80, everything=False).text(report, Path(folder, PAGE_FILE))
+            TerminalView(80, everything=False).text(report, Path(folder, PAGE_FILE))
             took_s.append(time.perf_counter() - began_s)
     figure = Figure(f"Seconds to group and write {len(report.results):,} results", "≤", 2, took_s)
     keep("Causes", (figure,), {"took_s": took_s}, reports)

@@ -11,7 +11,7 @@ from pymongo import MongoClient
 from sim.servers.discovered.container import Value
 from sim.servers.discovered.login import Credentials
 from sim.servers.discovered.managed import AUTHORITY_FILE, PEM_FILE, Account, Order
-from sim.servers.discovered.usage import IdSearch, Location, Role
+from sim.servers.discovered.usage import IdSearch, Location, LocationRole
 from sim.servers.mongodb.connection import connected
 from sim.servers.mongodb.ledger import LEDGER
 from sim.servers.mongodb.managed import MANAGED
@@ -53,15 +53,15 @@ def test_it_tells_where_ids_are_who_is_connected_and_whose_login_fails(server):
         client.admin.notes.insert_one({"note": id_of(8)})
 
         assert places_found("mongodb", login) == {
-            ("collection shop.orders", Role.STORED): [1, 2, 2],
-            ("collection shop.carts", Role.TRANSIENT): [3],
-            ("collection shop.latest", Role.TRANSIENT): [4],
-            ("collection shop.mailJobs", Role.QUEUED): [5],
-            ("collection shop.mailJobs", Role.IN_FLIGHT): [6],
-            ("collection shop.mailJobs", Role.TRANSIENT): [7],
-            ("collection admin.notes", Role.STORED): [8],
+            ("collection shop.orders", LocationRole.STORED): [1, 2, 2],
+            ("collection shop.carts", LocationRole.TRANSIENT): [3],
+            ("collection shop.latest", LocationRole.TRANSIENT): [4],
+            ("collection shop.mailJobs", LocationRole.QUEUED): [5],
+            ("collection shop.mailJobs", LocationRole.IN_FLIGHT): [6],
+            ("collection shop.mailJobs", LocationRole.TRANSIENT): [7],
+            ("collection admin.notes", LocationRole.STORED): [8],
         }
-        only = [Location("collection", name, Role.STORED) for name in ("admin.notes", "shop.gone")]
+        only = [Location("collection", name, LocationRole.STORED) for name in ("admin.notes", "shop.gone")]
         assert list(places_found("mongodb", login, only=only).values()) == [[8], []]
         assert usage.search(login, IdSearch(prefix="simab")).keys[id_of(1)] == {"17"}
         assert not usage.search(login, IdSearch(prefix="simab", max_bytes=100)).is_complete

@@ -13,12 +13,12 @@ import pytest
 
 from sim.servers.discovered.container import Value
 from sim.servers.discovered.login import Credentials
-from sim.servers.discovered.usage import Location, Role
+from sim.servers.discovered.usage import Location, LocationRole
 from sim.servers.discovered.usage_access import Rejections, Waits
 from sim.servers.object_store.ledger import s3_server
 from sim.servers.postgresql.ledger import open_session as postgresql_session
 from sim.servers.rabbitmq.messaging.amqp import AmqpLogin, dial
-from sim.servers.redis.discovered.connection import Connection
+from sim.servers.redis.discovered.connection import RedisConnection
 from tests.docker.builds.official_ledgers_helpers import ledger_on
 from tests.docker.builds.official_persistence_helpers import login_to, on_loopback, published, soon
 from tests.docker.builds.official_usage_helpers import (
@@ -38,7 +38,7 @@ _PASSWORD = "opens-nothing-41c7"
 
 def test_redis_tells_its_queues_from_its_stores_and_caches():
     usage = usage_of("redis")
-    with ledger_on("redis", "redis:7-alpine", {}) as (server, login, ledger), closing(Connection(login)) as client:
+    with ledger_on("redis", "redis:7-alpine", {}) as (server, login, ledger), closing(RedisConnection(login)) as client:
         pod = pod_access(server, login)
         ledger.write(id_of(99))
         client.ask_all([("SET", f"page:{id_of(1)}", "", "EX", 600), ("SET", "page:2", "", "EX", 600)])
@@ -63,20 +63,20 @@ def test_redis_tells_its_queues_from_its_stores_and_caches():
         )
         assert None not in replies
         assert places_found("redis", login) == {
-            ("keys page:*", Role.TRANSIENT): [1],
-            ("list done", Role.STORED): [2, 2, 3],
-            ("list emails", Role.QUEUED): [4],
-            ("hash unacked", Role.IN_FLIGHT): [4],
-            ("keys rq:job:*", Role.IN_FLIGHT): [5],
-            ("keys rq:job:*", Role.TRANSIENT): [6],
-            ("stream events", Role.TRANSIENT): [7],
-            ("stream events", Role.IN_FLIGHT): [8],
-            ("stream events", Role.QUEUED): [9],
-            ("keys order:* in db 3", Role.STORED): [10],
-            ("set order:all in db 3", Role.STORED): [10],
+            ("keys page:*", LocationRole.TRANSIENT): [1],
+            ("list done", LocationRole.STORED): [2, 2, 3],
+            ("list emails", LocationRole.QUEUED): [4],
+            ("hash unacked", LocationRole.IN_FLIGHT): [4],
+            ("keys rq:job:*", LocationRole.IN_FLIGHT): [5],
+            ("keys rq:job:*", LocationRole.TRANSIENT): [6],
+            ("stream events", LocationRole.TRANSIENT): [7],
+            ("stream events", LocationRole.IN_FLIGHT): [8],
+            ("stream events", LocationRole.QUEUED): [9],
+            ("keys order:* in db 3", LocationRole.STORED): [10],
+            ("set order:all in db 3", LocationRole.STORED): [10],
         }
         only = [("keys", "order:* in db 3"), ("keys", "page:*"), ("list", "done"), ("list", "gone")]
-        found = places_found("redis", login, only=[Location(*named, Role.STORED) for named in only])
+        found = places_found("redis", login, only=[Location(*named, LocationRole.STORED) for named in only])
         assert list(found.values()) == [[10], [1], [2, 2, 3], []]
         assert not usage.search(login, replace(SEARCH, max_bytes=100)).is_complete
         assert "it has the key unacked" in usage.contents(pod).queue_signs
@@ -108,7 +108,7 @@ def test_redis_tells_its_consumers_from_its_rejected_clients():
         with usage.watch_pushes(login, SEARCH) as pushed_to:
             for command in (f"-n 2 rpush jobs {id_of(1)}", "-n 2 lpop jobs", "rpush others 1", f"set kept {id_of(1)}"):
                 server.exec_run(["redis-cli", "-a", _PASSWORD, *command.split()])
-        assert pushed_to == {Location("list", "jobs in db 2", Role.QUEUED)}
+        assert pushed_to == {Location("list", "jobs in db 2", LocationRole.QUEUED)}
 
 
 def test_each_shard_of_a_redis_cluster_is_searched():
@@ -124,7 +124,7 @@ def test_each_shard_of_a_redis_cluster_is_searched():
         writes = "; ".join(f"redis-cli -c -p 7000 set order:{id_of(number)} 1" for number in range(12))
         output_of(nodes, "sh", "-c", writes)
         login = replace(login_to(nodes, ports[0]), peers=lambda _: [published(nodes, port) for port in ports])
-        assert places_found("redis", login) == {("keys order:*", Role.STORED): list(range(12))}
+        assert places_found("redis", login) == {("keys order:*", LocationRole.STORED): list(range(12))}
 
 
 _TABLES = f"""
@@ -143,19 +143,19 @@ INSERT INTO leases VALUES (2, '2001-01-01 01:01:01');
 
 def _assert_tables_are_searched(software, server, login):
     assert places_found(software, login) == {
-        ("table other.orders", Role.STORED): [1, 1, 2, 3],
-        ("table other.audit_log", Role.TRANSIENT): [1],
-        ("table other.jobs", Role.QUEUED): [4],
-        ("table other.jobs", Role.IN_FLIGHT): [5],
-        ("table other.jobs", Role.TRANSIENT): [6],
+        ("table other.orders", LocationRole.STORED): [1, 1, 2, 3],
+        ("table other.audit_log", LocationRole.TRANSIENT): [1],
+        ("table other.jobs", LocationRole.QUEUED): [4],
+        ("table other.jobs", LocationRole.IN_FLIGHT): [5],
+        ("table other.jobs", LocationRole.TRANSIENT): [6],
     }
-    only = [Location("table", name, Role.STORED) for name in ("other.jobs", "other.gone", "gone.orders")]
+    only = [Location("table", name, LocationRole.STORED) for name in ("other.jobs", "other.gone", "gone.orders")]
     assert list(places_found(software, login, only=only).values()) == [[4, 5, 6], [], []]
     assert not usage_of(software).search(login, replace(SEARCH, max_bytes=100)).is_complete
     assert usage_of(software).contents(pod_access(server, login)).counts == {"table": 5, "row": 7}
     assert usage_of(software).search(login, SEARCH).keys[id_of(3)] == {"2"}
     by_keys = usage_of(software).search(login, replace(SEARCH, counts_other_jobs=True, keys={"2": [id_of(3)]}))
-    assert by_keys.counts[Location("table", "other.leases", Role.STORED)] == {id_of(3): 1}
+    assert by_keys.counts[Location("table", "other.leases", LocationRole.STORED)] == {id_of(3): 1}
 
 
 @pytest.mark.parametrize(("software", "reference"), [("mysql", "mysql:8.0"), ("mariadb", "mariadb:11.4")])
@@ -266,10 +266,10 @@ def test_the_names_and_the_contents_of_objects_are_searched():
         for key, body in ((f"3f/{id_of(1)}.txt", id_of(1)), ("b", id_of(2)), ("c", id_of(2)), ("logs/today", id_of(1))):
             store.put("uploads", key, body.encode())
         assert places_found("object-store", login) == {
-            ("bucket uploads", Role.STORED): [1, 2, 2],
-            ("bucket uploads/logs", Role.TRANSIENT): [1],
+            ("bucket uploads", LocationRole.STORED): [1, 2, 2],
+            ("bucket uploads/logs", LocationRole.TRANSIENT): [1],
         }
-        only = [Location("bucket", name, Role.STORED) for name in ("uploads", "gone")]
+        only = [Location("bucket", name, LocationRole.STORED) for name in ("uploads", "gone")]
         assert list(places_found("object-store", login, only=only).values()) == [[1, 2, 2], []]
         assert usage_of("object-store").contents(pod_access(server, login)).counts == {"bucket": 1, "object": 4}
         assert is_recognised("object-store", fail_to_log_in("object-store", login))

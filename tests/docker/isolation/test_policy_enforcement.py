@@ -25,7 +25,7 @@ from sim.policies.objects import Direction, NetworkPolicy, Pod, Protocol
 from sim.scenario import Evidence
 from sim.stacks.network.pod_network import EnginePodNetwork
 from sim.stacks.network.policy_enforcement import MISSING
-from sim.stacks.probing.model import NODE, Edge, Listener, Question, Reach
+from sim.stacks.probing.model import NODE, Edge, Listener, ProbeQuestion, Reach
 from sim.stacks.saved import active_faults
 from sim.topology.load import load_topology, read_topology_file
 from sim.topology.plan.model import ServerSpec
@@ -85,7 +85,7 @@ def room() -> Iterator[EnginePodNetwork]:
 
 
 def _reaches(room: EnginePodNetwork, *edges: Edge, within_s: float = _ANSWER_S) -> list[Reach]:
-    return [answer.reach for answer in room.probe([Question(edge) for edge in edges], within_s)]
+    return [answer.reach for answer in room.probe([ProbeQuestion(edge) for edge in edges], within_s)]
 
 
 def _are_dropped(room: EnginePodNetwork, *edges: Edge) -> bool:
@@ -122,7 +122,7 @@ def test_a_pod_that_is_shut_still_answers_the_node(stack: DocumentedStack) -> No
 
 
 def _reaches_node(network: EnginePodNetwork) -> Reach:
-    (answer,) = network.probe([Question(_tcp(NODE, "e-commerce-dev/redis", 6379), "PING\r\n")], _ANSWER_S)
+    (answer,) = network.probe([ProbeQuestion(_tcp(NODE, "e-commerce-dev/redis", 6379), "PING\r\n")], _ANSWER_S)
     return answer.reach
 
 
@@ -173,7 +173,7 @@ def test_visitors_come_and_go(stack: DocumentedStack) -> None:
     """Pods that no plan has, on the stack's network, ruled by its policies; nothing of them stays."""
     for _ in range(2):
         with stack.control.network([Pod("guest", "default", {"app": "guest"})]) as network:
-            (answer,) = network.probe([Question(_tcp("default/guest", "e-commerce-dev/redis", 6379))], 0.5)
+            (answer,) = network.probe([ProbeQuestion(_tcp("default/guest", "e-commerce-dev/redis", 6379))], 0.5)
             assert answer.reach is Reach.DROPPED
     running = connect().containers.list(filters={"label": f"sim.stack={stack.id}"})
     assert not [container.name for container in running if "guest" in container.name]
@@ -230,7 +230,7 @@ def test_audited_policies_close_nothing_and_tell_what_they_would_deny() -> None:
             stack.control.network([guest]) as network,
             network.listening([Listener("default/guest", Protocol.TCP, 80)]),
         ):
-            asked = [Question(_tcp("default/guest", redis, 6379)), Question(_tcp(redis, "default/guest", 80))]
+            asked = [ProbeQuestion(_tcp("default/guest", redis, 6379)), ProbeQuestion(_tcp(redis, "default/guest", 80))]
             for _ in range(2):
                 assert {answer.reach for answer in network.probe(asked, _ANSWER_S)} == {Reach.CONNECTED}
             address = network.cluster.pod("default/guest").addresses[0]
@@ -292,7 +292,7 @@ def test_a_container_is_isolated_from_its_first_packet(room: EnginePodNetwork) -
     """Started under the policies, it never gets out; started without, it does."""
     for policies, within_s, reach in (((), _ANSWER_S, Reach.REFUSED), ([_DENY_X], 0.5, Reach.DROPPED)):
         room.enforce(room.cluster.with_policies(policies))
-        (answer,) = room.first_packets("x/a", [Question(_tcp("x/a", "y/c"))], within_s)
+        (answer,) = room.first_packets("x/a", [ProbeQuestion(_tcp("x/a", "y/c"))], within_s)
         assert answer.reach is reach, answer
 
 

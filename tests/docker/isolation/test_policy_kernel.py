@@ -23,7 +23,6 @@ import pytest
 from sim.policies.matching import resolve
 from sim.policies.nftables import Established, render_removal, render_ruleset
 from sim.policies.objects import (
-    Cluster,
     Direction,
     IPBlock,
     LabelSelector,
@@ -31,9 +30,10 @@ from sim.policies.objects import (
     Peer,
     Pod,
     PodPort,
+    PolicyCluster,
+    PolicyRule,
     PortRule,
     Protocol,
-    Rule,
 )
 from sim.policies.verdict import oracle_of
 from tests.docker.isolation import policy_kernel_pod
@@ -118,7 +118,7 @@ def _seen(ends: Mapping[str, _End], expected: Mapping[str, list[_Edge]]) -> dict
     return {source: ends[source].answer() for source in expected}
 
 
-def _expected(cluster: Cluster) -> dict[str, list[_Edge]]:
+def _expected(cluster: PolicyCluster) -> dict[str, list[_Edge]]:
     oracle = oracle_of(cluster)
     return {
         source: [
@@ -158,7 +158,7 @@ def test_a_kernel_that_is_not_told_is_caught(ends: Mapping[str, _End]) -> None:
     """With no table in force every denied edge is a disagreement, and no other edge is."""
     deny = NetworkPolicy("deny", "x", policy_types=(Direction.INGRESS, Direction.EGRESS))
     pods = tuple(Pod(f"p{n}", "x", {}, (address,)) for n, address in enumerate(_PODS))
-    expected = _expected(Cluster(pods=pods, policies=(deny,), node_addresses=(NODE,)))
+    expected = _expected(PolicyCluster(pods=pods, policies=(deny,), node_addresses=(NODE,)))
     _enforce(ends, dict.fromkeys(_PODS, render_removal()))
     # The kernel answers a handshake at once, but an echo takes a process, which may be late: that is waited for.
     asked: dict[str, list[_Edge]] = {
@@ -173,13 +173,15 @@ def test_a_kernel_that_is_not_told_is_caught(ends: Mapping[str, _End]) -> None:
 _A, _B = _PODS[:2]
 
 
-def _two(*policies: NetworkPolicy) -> Cluster:
+def _two(*policies: NetworkPolicy) -> PolicyCluster:
     a = Pod("a", "x", {"pod": "a"}, (_A, _SIX[_A]))
     b = Pod("b", "x", {"pod": "b"}, (_B, _SIX[_B]))
-    return Cluster(pods=(a, b), policies=policies, node_addresses=(NODE,))
+    return PolicyCluster(pods=(a, b), policies=policies, node_addresses=(NODE,))
 
 
-def _enforce_two(ends: Mapping[str, _End], cluster: Cluster, established: Established = Established.SURVIVES) -> None:
+def _enforce_two(
+    ends: Mapping[str, _End], cluster: PolicyCluster, established: Established = Established.SURVIVES
+) -> None:
     resolved = resolve(cluster)
     _enforce(ends, {pod.addresses[0]: render_ruleset(resolved, pod, established) for pod in cluster.pods})
 
@@ -211,7 +213,7 @@ def test_an_established_flow_after_a_deny_does_as_declared(
 
 def test_ipv6_is_ruled_by_its_own_rules_and_neighbours_are_still_found(ends: Mapping[str, _End]) -> None:
     """Only b's IPv6 address may come in, on port 80; nobody has been spoken to over IPv6 before."""
-    allow = Rule((Peer(ip_block=IPBlock(f"{_SIX[_B]}/128")),), (PortRule(port=80),))
+    allow = PolicyRule((Peer(ip_block=IPBlock(f"{_SIX[_B]}/128")),), (PortRule(port=80),))
     both = (Direction.INGRESS, Direction.EGRESS)
     policy = NetworkPolicy("p", "x", LabelSelector.of({"pod": "a"}), both, ingress=(allow,))
     _enforce_two(ends, _two(policy))
@@ -248,8 +250,8 @@ def test_names_served_inside_the_pod_are_ruled_as_the_clusters_dns(
     dns = Pod("dns", "dns", {}, ("127.0.0.11",), (PodPort(53, Protocol.UDP), PodPort(53)))
     deny = NetworkPolicy("deny", "x", policy_types=(Direction.EGRESS,))
     anywhere = Peer(namespace_selector=LabelSelector())
-    udp = replace(deny, name="udp", egress=(Rule((anywhere,), (PortRule(Protocol.UDP, 53),)),))
-    tcp = replace(deny, name="tcp", egress=(Rule((anywhere,), (PortRule(port=53),)),))
+    udp = replace(deny, name="udp", egress=(PolicyRule((anywhere,), (PortRule(Protocol.UDP, 53),)),))
+    tcp = replace(deny, name="tcp", egress=(PolicyRule((anywhere,), (PortRule(port=53),)),))
     for policies, (over_udp, over_tcp) in {
         (): (True, True),
         (deny,): (False, False),

@@ -10,10 +10,10 @@ from dataclasses import replace
 
 import pytest
 
-from sim.policies.objects import Cluster, IPBlock, NetworkPolicy, Pod, Protocol, Rule
+from sim.policies.objects import IPBlock, NetworkPolicy, Pod, PolicyCluster, PolicyRule, Protocol
 from sim.policies.verdict import oracle_of
 from sim.stacks.network.pod_network import EnginePodNetwork
-from sim.stacks.probing.model import NODE, Answer, Edge, Listener, Question, Reach
+from sim.stacks.probing.model import NODE, Edge, Listener, ProbeAnswer, ProbeQuestion, Reach
 from tests.docker.isolation.bare_room import bare_room
 from tests.unit.manifests.policies.properties_helpers import cluster_of
 from tests.unit.samples.policies.policy_random import random_cluster
@@ -41,19 +41,19 @@ def room() -> Iterator[EnginePodNetwork]:
         yield made
 
 
-def _moved(random_one: Cluster, base: Cluster) -> Cluster:
+def _moved(random_one: PolicyCluster, base: PolicyCluster) -> PolicyCluster:
     """The random labels, ports and policies, on the room's own addresses."""
     own = {pod.full_name: pod.addresses for pod in base.pods}
     pods = tuple(replace(pod, addresses=own[pod.full_name]) for pod in random_one.pods)
     policies = tuple(_policy(policy, base.node_addresses[0]) for policy in random_one.policies)
-    return Cluster(random_one.namespaces, pods, policies, base.node_addresses)
+    return PolicyCluster(random_one.namespaces, pods, policies, base.node_addresses)
 
 
 def _policy(policy: NetworkPolicy, node: str) -> NetworkPolicy:
     return replace(policy, ingress=_rules(policy.ingress, node), egress=_rules(policy.egress, node))
 
 
-def _rules(rules: Sequence[Rule], node: str) -> tuple[Rule, ...]:
+def _rules(rules: Sequence[PolicyRule], node: str) -> tuple[PolicyRule, ...]:
     return tuple(
         replace(
             rule,
@@ -84,13 +84,13 @@ def _block(block: IPBlock, node: str) -> IPBlock:
     return IPBlock(places.get(block.cidr, block.cidr), tuple(places.get(each, each) for each in block.excluded))
 
 
-def _agrees(answer: Answer, *, allowed: bool) -> bool:
+def _agrees(answer: ProbeAnswer, *, allowed: bool) -> bool:
     return answer.reach in ({Reach.CONNECTED, Reach.REFUSED} if allowed else {Reach.DROPPED})
 
 
 def test_a_policed_room_is_the_oracle_once_more(room: EnginePodNetwork) -> None:
     """Every pair of four pods and the node, by TCP and UDP, in force one set after the other in the same room."""
-    base, questions = room.cluster, [Question(edge) for edge in _EDGES]
+    base, questions = room.cluster, [ProbeQuestion(edge) for edge in _EDGES]
     tally: Counter[tuple[bool, str]] = Counter()
     with room.listening([Listener(pod, protocol, 80) for pod in _NAMES for protocol in (Protocol.TCP, Protocol.UDP)]):
         for number in range(_SETS):
@@ -105,7 +105,7 @@ def test_a_policed_room_is_the_oracle_once_more(room: EnginePodNetwork) -> None:
             }
             slow = [e for e in _EDGES if not _agrees(answers[e], allowed=allowed[e])]
             if slow:  # a packet late on a busy machine: asked again with patience, it must agree
-                answers |= zip(slow, room.probe([Question(e) for e in slow], _PATIENT_S), strict=True)
+                answers |= zip(slow, room.probe([ProbeQuestion(e) for e in slow], _PATIENT_S), strict=True)
             wrong = [f"{e}: {answers[e]}" for e in slow if not _agrees(answers[e], allowed=allowed[e])]
             assert not wrong, (number, cluster.policies, wrong)
             tally.update((allowed[e], e.protocol.value) for e in _EDGES)

@@ -12,7 +12,7 @@ import pytest
 from sim.cluster.lifecycle import open_cluster
 from sim.cluster.probing.own_pods import ROLE
 from sim.documented.checks.judging import judge_run
-from sim.documented.kubernetes.raising import open_platform
+from sim.documented.kubernetes.deploying import open_platform
 from sim.documented.record import RECORD_FILE, read_record
 from sim.documented.report.summary import rerun_command
 from sim.engine.connection import connect

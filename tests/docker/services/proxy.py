@@ -1,4 +1,4 @@
-"""A way to a server that can be cut and mended: the server goes on, whoever goes through here sees it gone."""
+"""A way to a server that can be cut and healed: the server goes on, whoever goes through here sees it gone."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class Proxy:
         for end in ended:
             _close(end)
 
-    def mend(self) -> None:
+    def fix(self) -> None:
         self._is_cut = False
 
     def serve(self) -> None:

@@ -96,7 +96,7 @@ def test_a_cache_that_is_gone_says_so_at_once_and_comes_back(way_to_redis: Proxy
             eventually(lambda: not cache.dependency.up)
             assert fastest_s(lambda: _fails(lambda: cache.get("k"), CacheGone)) < _AT_ONCE_S
         finally:
-            way_to_redis.mend()
+            way_to_redis.fix()
         eventually(lambda: cache.dependency.up)
         assert cache.get("k") == b"v"
 
@@ -161,7 +161,7 @@ def test_a_store_that_is_gone_is_503_at_once_and_comes_back(bucket: S3Bucket, wa
         assert fastest_s(lambda: _fails(lambda: bucket.get("k"), Problem)) < _AT_ONCE_S
         assert "X-Amz-Signature" in bucket.presigned_get("k", 60)
     finally:
-        way_to_store.mend()
+        way_to_store.fix()
     eventually(lambda: bucket.dependency.up)
     assert bucket.get("k") == b"v"
 

@@ -55,7 +55,7 @@ def test_it_starts_before_anything_it_needs(site: Stand, client: Client) -> None
         assert (status, report["status"]) == (503, "not ready")
         assert {"broker", "database", "schema", "requests"} <= set(report["waiting_for"])
         for way in (*site.nodes, site.database):
-            way.mend()
+            way.fix()
         eventually(lambda: list(sample.health()[1]["waiting_for"]) == ["requests"])
         with site.service("messages-broker-service"):
             eventually(sample.is_ready)
@@ -183,7 +183,7 @@ def test_a_broker_node_that_goes_is_replaced_by_another(site: Stand, client: Cli
             gone.cut()
             eventually(partial(_is_at, sample, other.port))
             assert client.ask("POST", "/made", {"name": f"via-{other.port}"}).status == 201
-            gone.mend()
+            gone.fix()
         eventually(lambda: site.rows("SELECT COUNT(*) FROM outbox") == [0])
 
 
@@ -197,7 +197,7 @@ def test_without_any_broker_it_waits_and_comes_back(site: Stand, client: Client)
         assert sample.health("/health/live")[0] == 200
         waiting = client.send("GET", "/made")
         for node in site.nodes:
-            node.mend()
+            node.fix()
         answer = client.wait(waiting)
         assert answer is not None
         assert answer.status == 200

@@ -102,7 +102,7 @@ def ended(stack: DocumentedStack, server: str) -> tuple[Fault, ...]:
 def test_what_ends_or_freezes_a_server_is_seen_and_healed(
     stack: DocumentedStack, context: ScenarioContext, number: int
 ) -> None:
-    """Seen in force, seen healed, serving afterwards, and nothing left to be mended by anyone."""
+    """Seen in force, seen healed, serving afterwards, and nothing left to be healed by anyone."""
     with ended(stack, REDIS)[number].inject(context) as effective:
         assert effective
         assert active_faults.load(STACK)

@@ -18,7 +18,7 @@ from sim.checks.recovery import OperationTimeline, operation_timeline
 from sim.clock import SystemClock
 from sim.documented.checks.blast_radius import KINDS
 from sim.documented.containers.stack import DocumentedStack
-from sim.documented.load.probing import Question, probing
+from sim.documented.load.probing import RepeatedRequest, probing
 from sim.documented.load.publishing import PublishSpec, pipelining
 from sim.faults.by_hand import context_on
 from sim.history import Outcome, only
@@ -104,7 +104,7 @@ def _objects(stack: DocumentedStack) -> Kind:
 def _requests(stack: DocumentedStack) -> Kind:
     gateway = stack.servers.gateway()
     ask = partial(gateway.request, "GET", KINDS["questions"])
-    questions = {"questions": Question(ask, shop_drills._WATCHED_PER_S, shop_drills._ASKERS, insists=True)}
+    questions = {"questions": RepeatedRequest(ask, shop_drills._WATCHED_PER_S, shop_drills._ASKERS, insists=True)}
     return Kind("call", (gateway.name,), lambda context: probing(context, questions))
 
 

@@ -12,7 +12,7 @@ import yaml
 
 from sim.engine.connection import connect
 from sim.servers.discovered.developing import RowFiles
-from sim.servers.postgresql.contents import Database
+from sim.servers.postgresql.contents import PostgresDatabase
 from sim.stacks.saved import cluster_state
 from tests.docker.kept import SIM, removed_afterwards
 from tests.docker.ports import free_port
@@ -180,7 +180,7 @@ def test_an_owner_who_is_no_superuser_restores_rows_past_foreign_keys(tmp_path):
     port = int(json.loads(_sim("env", "db", "--format=json"))["PGPORT"])
     with pg8000.native.Connection("clerk", "127.0.0.1", port=port, password="fake") as sql:
         sql.run(_SCHEMA)
-        database = Database(sql.run, "clerk", RowFiles(tmp_path))
+        database = PostgresDatabase(sql.run, "clerk", RowFiles(tmp_path))
         fresh = database.record()
         sql.run('UPDATE public."Books" SET t = NULL')
         assert database.restore_data(fresh) == 1
@@ -208,7 +208,7 @@ def test_the_quick_reset_tells_a_changed_schema_from_changed_data(tmp_path, chan
     with pg8000.native.Connection("postgres", "127.0.0.1", "changes", port, _PASSWORD) as sql:
         sql.run("CREATE TABLE t (n int DEFAULT 1); CREATE INDEX i ON t (n); CREATE POLICY own ON t USING (n = 1)")
         sql.run("CREATE VIEW v AS SELECT 1 AS n; CREATE MATERIALIZED VIEW m AS TABLE t")
-        database = Database(sql.run, "changes", RowFiles(tmp_path))
+        database = PostgresDatabase(sql.run, "changes", RowFiles(tmp_path))
         fresh = database.record()
         sql.run(f"SET search_path = public; {change}; SET search_path = pg_catalog")
         assert bool(database.schema_changes(fresh)) is is_noticed

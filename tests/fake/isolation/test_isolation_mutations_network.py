@@ -11,7 +11,7 @@ from sim.scenarios.isolation.mutants_network import NETWORK_MUTATIONS
 
 from sim.checks.operations import CANARY, EDGES, EQUIVALENT, MUTANT, PODS, SEEN
 from sim.history import Outcome
-from sim.policies.objects import Cluster
+from sim.policies.objects import PolicyCluster
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Drill, judged, run
 from tests.memory.platform import FakePlatform
@@ -45,7 +45,7 @@ def test_mutants_that_are_not_applied_survive_and_are_named() -> None:
     def sabotage(platform: FakePlatform) -> None:
         documented = {policy.full_name: policy for policy in platform.plan.policies}
 
-        def keep_documented_rules(cluster: Cluster) -> Cluster:
+        def keep_documented_rules(cluster: PolicyCluster) -> PolicyCluster:
             policies = [
                 replace(known, policy_types=policy.policy_types)
                 if (known := documented.get(policy.full_name))

@@ -37,11 +37,11 @@ def _hide_broken_traces(platform: FakePlatform) -> None:
     store = platform.servers.client("jaeger")
     trace = store.trace
 
-    def mended(trace_id: str) -> Trace | None:
+    def healed(trace_id: str) -> Trace | None:
         found: Trace | None = trace(trace_id)
         return found and replace(found, spans=tuple(replace(span, parent_id="") for span in found.spans))
 
-    store.trace = mended
+    store.trace = healed
 
 
 def _omit_trace_ids(platform: FakePlatform) -> None:

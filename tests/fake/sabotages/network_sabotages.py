@@ -9,7 +9,7 @@ from sim.scenarios.isolation.edges import SCENARIOS as EDGES
 from sim.scenarios.isolation.policy_tests import SCENARIOS as POLICY_TESTS
 from sim.scenarios.isolation.under_policies import SCENARIOS as UNDER_POLICIES
 
-from sim.policies.objects import Cluster, Direction, NetworkPolicy
+from sim.policies.objects import Direction, NetworkPolicy, PolicyCluster
 from tests.fake.drill_rehearsal import Sabotage
 from tests.memory.network import Flaws
 from tests.memory.platform import FakePlatform
@@ -17,10 +17,10 @@ from tests.memory.platform import FakePlatform
 _CANARY = "sim-canary"
 
 
-def _with_changed_policies(distort: Callable[[Cluster], Cluster]) -> Sabotage:
+def _with_changed_policies(distort: Callable[[PolicyCluster], PolicyCluster]) -> Sabotage:
     """Apply changed policies, but leave the control's own policy as it is: a run needs it to detect anything."""
 
-    def change_unless_control(cluster: Cluster) -> Cluster:
+    def change_unless_control(cluster: PolicyCluster) -> PolicyCluster:
         named = {policy.name for policy in cluster.policies}
         return cluster if _CANARY in named else distort(cluster)
 

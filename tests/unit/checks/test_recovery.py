@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 import pytest
 from sim.scenarios.failover import cache_and_store_crash, mysql_crash, shop_drills
 from sim.scenarios.failover.broker import broker_drills
-from sim.scenarios.failover.durability import Load as Paced
+from sim.scenarios.failover.durability import DrillLoad
 from sim.scenarios.failover.game_days import game_day
 
 from sim.checks.operations import ENTRY, OBJECT, ROW
@@ -21,7 +21,7 @@ _MAX_ERROR_S = 0.020
 _TRIALS = 40
 
 
-def _write_load(paced: Paced) -> Load:
+def _write_load(paced: DrillLoad) -> Load:
     return writers("write", paced.rate_per_s, paced.writers)
 
 

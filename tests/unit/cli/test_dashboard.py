@@ -18,8 +18,8 @@ import uvicorn
 
 from sim.cli.dashboard.actions import ACTIONS
 from sim.cli.dashboard.app import Dashboard
-from sim.cli.dashboard.commands import Command, Commands
-from sim.cli.dashboard.parts import View
+from sim.cli.dashboard.commands import Commands, DashboardCommand
+from sim.cli.dashboard.parts import DashboardView
 from sim.cli.dashboard.runs import last_runs
 from sim.cli.dashboard.servers import ServerWatch
 from sim.cli.dashboard.serving import listen
@@ -41,8 +41,8 @@ class _RecordingCommands:
     def start(self, *arguments: str) -> None:
         self.started.append(arguments)
 
-    def latest(self) -> Command | None:
-        return Command("sim restart <b>", _LOG, 0) if self.started else None
+    def latest(self) -> DashboardCommand | None:
+        return DashboardCommand("sim restart <b>", _LOG, 0) if self.started else None
 
 
 class _SilentStack:
@@ -76,7 +76,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[_Site]:
     stack, commands = cast("Any", _SilentStack()), _RecordingCommands()
     reports = tmp_path_factory.mktemp("reports")
     (reports / "page.html").write_text("<script>1</script>")
-    shown = Dashboard(View(stack, TOPOLOGY, cast("ServerWatch", stack), reports), cast("Commands", commands))
+    shown = Dashboard(DashboardView(stack, TOPOLOGY, cast("ServerWatch", stack), reports), cast("Commands", commands))
     with listen(0) as listener:
         server = uvicorn.Server(uvicorn.Config(shown.app(), log_config=None, log_level="critical", lifespan="off"))
         thread = threading.Thread(target=server.run, kwargs={"sockets": [listener]})

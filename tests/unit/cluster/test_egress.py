@@ -8,7 +8,7 @@ import pytest
 
 from sim.cluster.ephemeral import egress
 from sim.cluster.policies import policy_of
-from sim.policies.objects import Cluster, Namespace, Pod, Protocol
+from sim.policies.objects import Namespace, Pod, PolicyCluster, Protocol
 from sim.policies.verdict import oracle_of
 
 _RUN = "sim-deploy-000000"
@@ -50,7 +50,9 @@ def _policy(chance: random.Random, name: str) -> dict:
 
 
 def _allows(policies: list[dict]):
-    oracle = oracle_of(Cluster(_NAMESPACES, (*_INSIDE, *_OUTSIDE), tuple(policy_of(each)[0] for each in policies)))
+    oracle = oracle_of(
+        PolicyCluster(_NAMESPACES, (*_INSIDE, *_OUTSIDE), tuple(policy_of(each)[0] for each in policies))
+    )
     return lambda source, target, protocol=Protocol.TCP, port=3306: (
         oracle.decide(f"{source.namespace}/{source.name}", f"{target.namespace}/{target.name}", protocol, port).allowed
     )

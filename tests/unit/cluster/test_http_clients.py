@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from sim.clock import SystemClock
-from sim.cluster.probing.http_clients import HttpAnswer, HttpClient, all_answers
+from sim.cluster.probing.http_clients import HttpClient, RequestOutcome, all_answers
 from sim.cluster.probing.in_pod import relay
 from sim.errors import RigError
 
@@ -62,7 +62,7 @@ def port() -> Iterator[int]:
         listener.shutdown(socket.SHUT_RDWR)
 
 
-def get(port: int, *paths: str, works: bool = True, **more: Any) -> list[HttpAnswer]:
+def get(port: int, *paths: str, works: bool = True, **more: Any) -> list[RequestOutcome]:
     program: Any = InProcess(works=works)
     client = HttpClient("127.0.0.1", port, [("web", each) for each in paths], len(paths), **more)
     return all_answers(program, [client], SystemClock())

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from sim.cluster.policies import policy_of
 from sim.cluster.probing import own_pods
-from sim.policies.objects import EVERYTHING, Cluster, Direction, LabelSelector, Namespace, Pod, Protocol
+from sim.policies.objects import EVERYTHING, Direction, LabelSelector, Namespace, Pod, PolicyCluster, Protocol
 from sim.policies.verdict import oracle_of
 from tests.unit.samples.policies.kubernetes_network_sample import policy
 
@@ -40,7 +40,9 @@ def test_sims_policies_admit_its_relay_and_change_nothing_between_other_pods() -
     pods = tuple(Pod(name, "shop", each, (f"10.200.0.{n}",)) for n, (name, each) in enumerate(labels.items(), 10))
 
     def allowed(policies: list[dict]) -> set[tuple[str, str]]:
-        oracle = oracle_of(Cluster((Namespace.named("shop"),), pods, tuple(policy_of(each)[0] for each in policies)))
+        oracle = oracle_of(
+            PolicyCluster((Namespace.named("shop"),), pods, tuple(policy_of(each)[0] for each in policies))
+        )
         pairs = ((one, other) for one in pods for other in pods if one != other)
         return {(one.name, other.name) for one, other in pairs if oracle.decide(one, other, Protocol.TCP, 80).allowed}
 

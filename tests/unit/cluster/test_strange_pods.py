@@ -19,9 +19,9 @@ from sim.cluster.probing import own_pods
 from sim.cluster.probing.containers import run_in_pod
 from sim.cluster.probing.relay import ready_pod
 from sim.cluster.resources import DEPLOYMENTS, PODS
-from sim.cluster.shared.cluster import Remit, SharedCluster
+from sim.cluster.shared.cluster import Authorization, SharedCluster
 from sim.cluster.shared.consent import Consent
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 from sim.documented.kubernetes.shared.stack import _Inspection
 from sim.documented.servers.planning.pods import build_plan
 from sim.errors import RigError
@@ -73,9 +73,11 @@ def test_sims_pods_stay_out_of_meshes_and_run_as_an_admitted_user(
     server: ApiServer, given: int | None, allotted: str, user: int
 ) -> None:
     server.answer = lambda _: (200, {"metadata": {"annotations": {"openshift.io/sa.scc.uid-range": allotted}}})
-    remit = Remit(Consent("staging", "", {"shop": "1"}, {}, {}, ()), (Activity.OBSERVE,), Limits(probe_user=given))
+    authorization = Authorization(
+        Consent("staging", "", {"shop": "1"}, {}, {}, ()), (Activity.OBSERVE,), RunLimits(probe_user=given)
+    )
     hold: Any = SimpleNamespace(create=lambda _, new: new)
-    cluster, spec = SharedCluster(server.api(), remit, hold, _NOTHING), own_pods.python_spec("python", "")
+    cluster, spec = SharedCluster(server.api(), authorization, hold, _NOTHING), own_pods.python_spec("python", "")
     for pod in (
         cluster.create(DEPLOYMENTS, own_pods.deployment("relay", "shop", spec))["spec"]["template"],
         cluster.create(PODS, {"metadata": own_pods.named("canary", "shop"), "spec": spec}),

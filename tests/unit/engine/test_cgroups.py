@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.engine.on_host.cgroups import Group
+from sim.engine.on_host.cgroups import Cgroup
 from sim.services.alert_sink.memory import working_set_bytes
 
 _POD = "pods/one"
@@ -29,7 +29,7 @@ def test_usage_is_read_from_cgroup_version_1(tmp_path: Path) -> None:
             f"memory/{_POD}/memory.stat": "cache 9\ninactive_file 1\ntotal_cache 9\ntotal_inactive_file 48576\n",
         },
     )
-    assert Group(tmp_path, _POD).usage() == (7, 1000000, 40, 2.5)
+    assert Cgroup(tmp_path, _POD).usage() == (7, 1000000, 40, 2.5)
 
 
 def test_usage_is_read_from_cgroup_version_2(tmp_path: Path) -> None:
@@ -42,7 +42,7 @@ def test_usage_is_read_from_cgroup_version_2(tmp_path: Path) -> None:
             f"{_POD}/memory.stat": "anon 7\nfile 900000\ninactive_file 48576\nactive_file 1\n",
         },
     )
-    assert Group(tmp_path, _POD).usage() == (7, 1000000, 40, 2.5)
+    assert Cgroup(tmp_path, _POD).usage() == (7, 1000000, 40, 2.5)
 
 
 @pytest.mark.parametrize("counters", ["", "anon 7\nfile 900000\n"])
@@ -50,7 +50,7 @@ def test_usage_without_a_counter_of_inactive_file_cache_is_none(tmp_path: Path, 
     """The working set cannot be computed then, so the container engine is asked."""
     files = {"cpu.stat": "usage_usec 1\n", "memory.current": "1048576\n", "memory.stat": counters}
     _write(tmp_path, {f"{_POD}/{name}": text for name, text in files.items()})
-    assert Group(tmp_path, _POD).usage() is None
+    assert Cgroup(tmp_path, _POD).usage() is None
 
 
 def test_working_set_is_zero_if_the_file_cache_exceeds_the_memory_used() -> None:
@@ -60,6 +60,6 @@ def test_working_set_is_zero_if_the_file_cache_exceeds_the_memory_used() -> None
 
 def test_usage_of_missing_or_invalid_counters_is_none(tmp_path: Path) -> None:
     """The container engine is asked then."""
-    assert Group(tmp_path, _POD).usage() is None
+    assert Cgroup(tmp_path, _POD).usage() is None
     _write(tmp_path, {f"{_POD}/cpu.stat": "usage_usec many\n", f"{_POD}/memory.current": "1\n"})
-    assert Group(tmp_path, _POD).usage() is None
+    assert Cgroup(tmp_path, _POD).usage() is None

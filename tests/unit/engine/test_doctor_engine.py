@@ -12,7 +12,7 @@ from types import SimpleNamespace
 import pytest
 
 from sim.engine import connection as engine
-from sim.engine.connection import Address, Refusal, candidate_addresses, no_engine
+from sim.engine.connection import EngineAddress, Refusal, candidate_addresses, no_engine
 from sim.errors import RigError
 
 
@@ -59,7 +59,7 @@ def test_broken_docker_config_falls_back_to_docker_then_podman_sockets(tmp_path:
     ],
 )
 def test_next_step_depends_on_why_the_engine_did_not_answer(found_by: str, reason: str, step: str) -> None:
-    error = no_engine([Refusal(Address("unix:///x.sock", found_by), reason)])
+    error = no_engine([Refusal(EngineAddress("unix:///x.sock", found_by), reason)])
     assert step in error.next_step
     assert "/x.sock" in error.evidence
 
@@ -75,12 +75,12 @@ def test_next_step_depends_on_why_the_engine_did_not_answer(found_by: str, reaso
     ],
 )
 def test_engine_on_another_machine_is_known_by_its_address(url: str, remote: bool) -> None:
-    assert Address(url, "DOCKER_HOST").remote is remote
+    assert EngineAddress(url, "DOCKER_HOST").remote is remote
 
 
 @pytest.mark.parametrize(("component", "warnings"), [("Podman Engine", 1), ("Engine", 0)])
 def test_a_start_warns_of_podman_alone(component: str, warnings: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(engine, "address_of", lambda _: engine.Address("unix:///engine.sock", "DOCKER_HOST"))
+    monkeypatch.setattr(engine, "address_of", lambda _: engine.EngineAddress("unix:///engine.sock", "DOCKER_HOST"))
     client, said = SimpleNamespace(version=lambda: {"Version": "4.3.1", "Components": [{"Name": component}]}), []
     engine.warn_of_podman(client, said.append)
     assert ["no DNS" in line for line in said] == [True] * warnings
@@ -92,4 +92,7 @@ def test_advice_names_the_sockets_group_and_a_login_that_predates_joining_it(
 ) -> None:
     monkeypatch.setattr(grp, "getgrgid", lambda _: grp.struct_group(("containers", "x", 64_999, members)))
     monkeypatch.setattr(pwd, "getpwuid", lambda _: SimpleNamespace(pw_name="me"))
-    assert step in no_engine([Refusal(Address(f"unix://{tmp_path}", "Docker's socket"), "permission denied")]).next_step
+    assert (
+        step
+        in no_engine([Refusal(EngineAddress(f"unix://{tmp_path}", "Docker's socket"), "permission denied")]).next_step
+    )

@@ -12,15 +12,15 @@ import yaml
 from click.testing import CliRunner
 
 from sim.cli.audit import audit
-from sim.documented.report.audit import audit_text
 from sim.documented.topology.budget_audit import budget_findings
-from sim.manifests.audit.answers import Answer, Asked, ServerAnswers, causes
+from sim.manifests.audit.answers import AdmissionAnswer, Asked, ServerAnswers, causes
 from sim.manifests.audit.audit import REFUSED, Audit, audit_set
 from sim.manifests.read.paths import read_paths
 from sim.policies.label_index import LabelIndex
 from sim.policies.objects import LabelSelector, Operator, Requirement
 from sim.support.object_id import ObjectId
 from sim.topology.load import parse_topology, topology_text
+from sim.verify.report.formats.audit import audit_text
 from tests.unit.samples.audit_mistakes import CORRECT, MISTAKES, manifest, service, workload
 from tests.unit.samples.auditing import audit_manifests
 
@@ -122,7 +122,9 @@ def test_rule_is_not_passed_without_evidence(tmp_path: Path) -> None:
 
 
 def test_server_has_the_last_word_on_an_object_and_its_pods(tmp_path: Path) -> None:
-    refusal = Answer(_WEB, 'pods "web-0" is forbidden: maximum cpu usage per Pod is 1, but limit is 2', Asked.POD)
+    refusal = AdmissionAnswer(
+        _WEB, 'pods "web-0" is forbidden: maximum cpu usage per Pod is 1, but limit is 2', Asked.POD
+    )
     (finding,) = _audit(tmp_path, workload("web", spec="replicas: '2'"), ServerAnswers("v1", [refusal])).findings
     assert (finding.rule.name, finding.message) == ("pod-refused", "maximum cpu usage per Pod is 1, but limit is 2")
 

@@ -8,7 +8,7 @@ import pytest
 
 from sim.errors import BadInput
 from sim.manifests.read.charts import ChartOptions
-from sim.manifests.read.manifest_set import Cause, Location, ManifestSet
+from sim.manifests.read.manifest_set import Location, ManifestSet, UnreadCause
 from sim.manifests.read.paths import read_paths
 
 _WEB = """\
@@ -68,7 +68,7 @@ def test_broken_document_hides_neither_its_neighbours_nor_other_files(tmp_path: 
     text = "---\n".join([_settings("a"), _settings("b", "data: [\n"), _settings("c")])
     found = read_paths([_write(tmp_path, {"one.yaml": text, "two.yaml": _settings("d")})])
     (unread,) = found.unread
-    assert (_names(found), unread.cause, unread.location.line) == (["a", "c", "d"], Cause.INVALID, 11)
+    assert (_names(found), unread.cause, unread.location.line) == (["a", "c", "d"], UnreadCause.INVALID, 11)
     assert found.read[1].locate().line == 13
 
 
@@ -135,7 +135,7 @@ def test_kustomization_that_does_not_build_hides_no_other(tmp_path: Path, files:
         [_write(tmp_path, {"good/kustomization.yaml": "resources: [web.yaml]\n", "good/web.yaml": _WEB})]
     )
     (unread,) = found.unread
-    assert (_names(found), unread.cause, _line(unread.location)) == (["web"], Cause.NOT_BUILT, line)
+    assert (_names(found), unread.cause, _line(unread.location)) == (["web"], UnreadCause.NOT_BUILT, line)
 
 
 def test_chart_is_rendered_with_values_and_located_in_its_template(tmp_path: Path) -> None:

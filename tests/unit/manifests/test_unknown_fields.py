@@ -6,7 +6,7 @@ from importlib.metadata import version
 
 import pytest
 
-from sim.manifests.audit.answers import Answer, ServerAnswers
+from sim.manifests.audit.answers import AdmissionAnswer, ServerAnswers
 from sim.manifests.audit.audit import REFUSED, audit_set
 from sim.manifests.audit.schema import TABLE_FILE
 from sim.manifests.read.paths import read_paths
@@ -66,12 +66,12 @@ def test_what_is_free_form_or_not_kubernetes_own_is_left_alone(tmp_path, text):
 
 
 def test_an_api_servers_finding_is_not_repeated(tmp_path):
-    answers = ServerAnswers("v1.34.3", [Answer(_WEB, 'unknown field "spec.replica"')])
+    answers = ServerAnswers("v1.34.3", [AdmissionAnswer(_WEB, 'unknown field "spec.replica"')])
     assert _found(tmp_path, workload("web", spec="replica: 2"), answers) == [("error", 'unknown field "spec.replica"')]
 
 
 def test_a_field_that_is_newer_than_the_api_server_is_a_warning(tmp_path):
-    answers = ServerAnswers("v1.34.3", [Answer(_WEB, 'unknown field "spec.template.spec.schedulingGroup"')])
+    answers = ServerAnswers("v1.34.3", [AdmissionAnswer(_WEB, 'unknown field "spec.template.spec.schedulingGroup"')])
     ((severity, message),) = _found(tmp_path, workload("web", pod="schedulingGroup: {}"), answers)
     assert (severity, "newer than sim's API server" in message) == ("warning", True)
 

@@ -10,7 +10,7 @@ from sim.errors import RigError
 from sim.policies.denials import NODE, Denial, denials
 from sim.policies.matching import Resolved, resolve
 from sim.policies.nftables import render_ruleset
-from sim.policies.objects import Cluster, Direction, NetworkPolicy, Pod, Protocol
+from sim.policies.objects import Direction, NetworkPolicy, Pod, PolicyCluster, Protocol
 
 _WEB = Pod("web", "shop", {"app": "web"}, ("10.0.0.2",))
 _DB = Pod("db", "shop", {"app": "db"}, ("10.0.0.3", "fd00::3"))
@@ -18,7 +18,7 @@ _SHUT = NetworkPolicy("shut", "shop", policy_types=tuple(Direction))
 
 
 def _resolved(*, audited: bool = True) -> Resolved:
-    return resolve(Cluster((), (_WEB, _DB), (_SHUT,), node_addresses=("10.0.0.1",), audited=audited))
+    return resolve(PolicyCluster((), (_WEB, _DB), (_SHUT,), node_addresses=("10.0.0.1",), audited=audited))
 
 
 def _set(name: str, *elements: tuple[str, str, int, int]) -> dict[str, object]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.policies.objects import Direction, IPBlock, LabelSelector, NetworkPolicy, Peer, PortRule, Rule
+from sim.policies.objects import Direction, IPBlock, LabelSelector, NetworkPolicy, Peer, PolicyRule, PortRule
 from sim.policies.policy_mutations import mutations_of
 
 _WEB = LabelSelector.of({"app": "web"})
@@ -12,8 +12,8 @@ _ALLOW = NetworkPolicy(
     "shop",
     LabelSelector.of({"app": "db"}),
     ingress=(
-        Rule((Peer(pod_selector=_WEB),), (PortRule(port=3306),)),
-        Rule((Peer(ip_block=IPBlock("10.0.0.0/8", ("10.1.0.0/16",))),), (PortRule(port="named"),)),
+        PolicyRule((Peer(pod_selector=_WEB),), (PortRule(port=3306),)),
+        PolicyRule((Peer(ip_block=IPBlock("10.0.0.0/8", ("10.1.0.0/16",))),), (PortRule(port="named"),)),
     ),
 )
 
@@ -46,7 +46,7 @@ def test_mutations_include_every_kind_of_opening() -> None:
 
 def test_mutations_do_not_open_what_is_already_open() -> None:
     assert list(mutations_of(())) == []
-    everybody = NetworkPolicy("open", "shop", ingress=(Rule(),))
+    everybody = NetworkPolicy("open", "shop", ingress=(PolicyRule(),))
     changes = {change.operator: change for change in mutations_of((everybody,))}
     assert "open every port" not in changes
     assert "open to any address" not in changes

@@ -14,7 +14,6 @@ from sim.policies.counters import Tally, read_counters
 from sim.policies.matching import resolve
 from sim.policies.nftables import Established, render_removal, render_ruleset, rule_comment
 from sim.policies.objects import (
-    Cluster,
     Direction,
     IPBlock,
     LabelSelector,
@@ -23,9 +22,10 @@ from sim.policies.objects import (
     Peer,
     Pod,
     PodPort,
+    PolicyCluster,
+    PolicyRule,
     PortRule,
     Protocol,
-    Rule,
     RuleRef,
 )
 
@@ -39,9 +39,9 @@ _DENY = NetworkPolicy("deny-all", "shop", policy_types=_BOTH)
 _NAMED_DNS = Peer(LabelSelector.of({"k8s-app": "dns"}), LabelSelector.of())
 
 
-def _cluster(*policies: NetworkPolicy) -> Cluster:
+def _cluster(*policies: NetworkPolicy) -> PolicyCluster:
     namespaces = (Namespace.named("shop"), Namespace.named("kube-system"))
-    return Cluster(namespaces, (_WEB, _DB, _DNS), policies, node_addresses=("10.0.0.1",))
+    return PolicyCluster(namespaces, (_WEB, _DB, _DNS), policies, node_addresses=("10.0.0.1",))
 
 
 def _text(pod: Pod, *policies: NetworkPolicy, established: Established = Established.SURVIVES) -> str:
@@ -95,8 +95,10 @@ def test_direction_without_a_policy_drops_nothing_but_tracks_connections() -> No
 
 def test_rules_use_one_address_set_per_peer_and_address_family() -> None:
     peer = Peer(LabelSelector.of({"app": "db"}))
-    rule = Rule((peer,), (PortRule(Protocol.TCP, 1), PortRule(Protocol.TCP, 80, 90), PortRule(Protocol.TCP, 85, 91)))
-    text = _text(_WEB, NetworkPolicy("a", "shop", ingress=(rule, Rule((peer,)))))
+    rule = PolicyRule(
+        (peer,), (PortRule(Protocol.TCP, 1), PortRule(Protocol.TCP, 80, 90), PortRule(Protocol.TCP, 85, 91))
+    )
+    text = _text(_WEB, NetworkPolicy("a", "shop", ingress=(rule, PolicyRule((peer,)))))
     assert text.count("set peer") == 2  # the same peer twice, in two address families
     assert "elements = { 10.0.0.3 }" in text
     assert "elements = { fd00::3 }" in text
@@ -123,21 +125,21 @@ def test_rules_use_one_address_set_per_peer_and_address_family() -> None:
 def test_excepted_addresses_are_removed_from_their_own_peer_only(excluded: tuple[str, ...], elements: str) -> None:
     """Another peer of the same rule may still allow them."""
     peers = (Peer(ip_block=IPBlock("10.0.0.0/8", excluded)), Peer(ip_block=IPBlock("10.1.2.3/32")))
-    text = _text(_WEB, NetworkPolicy("a", "shop", ingress=(Rule(peers),)))
+    text = _text(_WEB, NetworkPolicy("a", "shop", ingress=(PolicyRule(peers),)))
     assert f"flags interval\n    elements = {{ {elements} }}" in text.replace(",\n                 ", ", ")
     assert "elements = { 10.1.2.3/32 }" in text
 
 
 def test_named_port_is_the_pods_own_for_ingress_and_the_destinations_for_egress() -> None:
-    incoming = NetworkPolicy("in", "shop", ingress=(Rule((), (PortRule(Protocol.TCP, "http"),)),))
+    incoming = NetworkPolicy("in", "shop", ingress=(PolicyRule((), (PortRule(Protocol.TCP, "http"),)),))
     outgoing = NetworkPolicy(
-        "out", "shop", policy_types=(Direction.EGRESS,), egress=(Rule((), (PortRule(Protocol.TCP, "sql"),)),)
+        "out", "shop", policy_types=(Direction.EGRESS,), egress=(PolicyRule((), (PortRule(Protocol.TCP, "sql"),)),)
     )
     text = _text(_WEB, incoming, outgoing)
     assert 'tcp dport 8080 counter accept comment "shop/in ingress[0]"' in _chain(text, "ingress")
     assert "elements = { 10.0.0.3 . 3306 }" in text
     assert "ip daddr . tcp dport @named1_v4 counter accept" in text
-    unknown = NetworkPolicy("in", "shop", ingress=(Rule((), (PortRule(Protocol.UDP, "http"),)),))
+    unknown = NetworkPolicy("in", "shop", ingress=(PolicyRule((), (PortRule(Protocol.UDP, "http"),)),))
     assert "shop/in ingress[0]" not in _text(_WEB, unknown)
 
 
@@ -158,7 +160,7 @@ def test_rules_for_the_engines_dns_server_come_before_the_loopback_rule(
     ports: tuple[PortRule, ...], matches: list[str]
 ) -> None:
     """They match the original destination, because the engine redirects DNS to another port on loopback."""
-    allow = NetworkPolicy("dns", "shop", policy_types=(Direction.EGRESS,), egress=(Rule((_NAMED_DNS,), ports),))
+    allow = NetworkPolicy("dns", "shop", policy_types=(Direction.EGRESS,), egress=(PolicyRule((_NAMED_DNS,), ports),))
     chain = _chain(_text(_WEB, allow), "egress")
     to = 'oifname "lo" ct direction original ct original ip daddr 127.0.0.11 '
     accepted = [f'{to}{match}counter accept comment "shop/dns egress[0]"' for match in matches]
@@ -166,7 +168,7 @@ def test_rules_for_the_engines_dns_server_come_before_the_loopback_rule(
 
 
 def test_engines_dns_server_is_blocked_if_only_other_peers_are_allowed() -> None:
-    rule = Rule((Peer(LabelSelector.of({"app": "db"})),))
+    rule = PolicyRule((Peer(LabelSelector.of({"app": "db"})),))
     chain = _chain(_text(_WEB, NetworkPolicy("db", "shop", policy_types=(Direction.EGRESS,), egress=(rule,))), "egress")
     assert chain[1].endswith('daddr 127.0.0.11 counter drop comment "drop egress"')
 
@@ -174,7 +176,7 @@ def test_engines_dns_server_is_blocked_if_only_other_peers_are_allowed() -> None
 @pytest.mark.parametrize(("excluded", "left"), [("10.1.2.2/32", "10.1.2.3"), ("10.1.2.3/32", "10.1.2.2")])
 def test_exception_may_leave_a_single_address_of_a_block(excluded: str, left: str) -> None:
     peer = Peer(ip_block=IPBlock("10.1.2.2/31", (excluded,)))
-    assert f"elements = {{ {left} }}" in _text(_WEB, NetworkPolicy("a", "shop", ingress=(Rule((peer,)),)))
+    assert f"elements = {{ {left} }}" in _text(_WEB, NetworkPolicy("a", "shop", ingress=(PolicyRule((peer,)),)))
 
 
 def test_established_cut_accepts_replies_and_checks_all_other_packets_again() -> None:
@@ -213,7 +215,7 @@ def _rule(comment: str, packets: int, table: str = "sim_policy") -> dict[str, ob
 
 
 def test_counters_are_summed_by_rule_and_other_tables_are_ignored() -> None:
-    policy = NetworkPolicy("a" * 250, "shop", ingress=(Rule(),))
+    policy = NetworkPolicy("a" * 250, "shop", ingress=(PolicyRule(),))
     ref = RuleRef(policy.full_name, Direction.INGRESS, 0)
     answer = _answer(
         _rule(rule_comment(ref), 1),
@@ -264,7 +266,11 @@ def test_nft_accepts_the_ruleset_replaces_its_table_and_keeps_others(tmp_path: P
     ports = (PortRule(Protocol.TCP, "http"), PortRule(Protocol.UDP), PortRule(Protocol.SCTP, 9, 12))
     sql = (PortRule(Protocol.TCP, "sql"), PortRule(Protocol.UDP, 53))
     policy = NetworkPolicy(
-        "a", "shop", policy_types=_BOTH, ingress=(Rule(peers, ports), Rule()), egress=(Rule(peers, sql), Rule((), sql))
+        "a",
+        "shop",
+        policy_types=_BOTH,
+        ingress=(PolicyRule(peers, ports), PolicyRule()),
+        egress=(PolicyRule(peers, sql), PolicyRule((), sql)),
     )
     text = _text(_DB, policy, established=established)
     file = tmp_path / "table.nft"

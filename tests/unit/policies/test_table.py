@@ -13,7 +13,7 @@ from sim.cli import app
 from sim.manifests.policies.implied_pods import labels_for
 from sim.policies.matching import resolve
 from sim.policies.matrix import matrix_text
-from sim.policies.objects import IPBlock, LabelSelector, Operator, Peer, PortRule, Protocol, Requirement, Rule
+from sim.policies.objects import IPBlock, LabelSelector, Operator, Peer, PolicyRule, PortRule, Protocol, Requirement
 from sim.policies.table import OUTSIDE, TablePort, asked_ports, expected_table, table_document
 from tests.unit.samples.policies.policy_sample import Manifest, loaded, pod, policy
 
@@ -132,13 +132,13 @@ def test_rule_text_names_selectors_ip_blocks_and_ports() -> None:
     both = Peer(LabelSelector.of({"app": "web"}, among), LabelSelector.of(None, not_among))
     exist = Peer(LabelSelector.of(None, Requirement("x", Operator.EXISTS), Requirement("y", Operator.DOES_NOT_EXIST)))
     block = Peer(ip_block=IPBlock("10.0.0.0/8", ("10.1.0.0/16", "10.2.0.0/16")))
-    rule = Rule((both, exist, block), (PortRule(), PortRule(Protocol.UDP, "dns")))
+    rule = PolicyRule((both, exist, block), (PortRule(), PortRule(Protocol.UDP, "dns")))
     assert str(rule) == (
         "namespaces tier notin (c) and pods app=web,tier in (a,b) or pods x,!y"
         " or 10.0.0.0/8 except 10.1.0.0/16, 10.2.0.0/16, on TCP *, UDP dns"
     )
-    assert str(Rule((Peer(ip_block=IPBlock("::/0")),))) == "::/0, on every port"
-    assert str(Rule()) == "any address, on every port"
+    assert str(PolicyRule((Peer(ip_block=IPBlock("::/0")),))) == "::/0, on every port"
+    assert str(PolicyRule()) == "any address, on every port"
 
 
 def test_labels_for_returns_matching_labels_or_none_for_a_contradiction() -> None:

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 
 from sim.documented.boards.grafana import board_documents
 from sim.documented.boards.time_series import TimeSeries
-from sim.documented.failed_requests.evidence import FailedRequest, FailedRequests, Line, Span, as_observation
-from sim.documented.failed_requests.monitoring import Watched, signals
+from sim.documented.failed_requests.evidence import FailedRequest, FailedRequests, Line, NestedSpan, as_observation
+from sim.documented.failed_requests.monitoring import MonitoredPeriod, signals
 from sim.history import Observation
 from sim.topology.model import Topology
 
@@ -25,16 +25,16 @@ def sample_failures(topology: Topology, scenario: str) -> Sequence[Observation]:
     orders = TimeSeries("orders", [(at_s, 0.62 if at_s > _ZERO_S + 30 else 0.0) for at_s in times_s])
     products = TimeSeries("products", [(at_s, 0.0) for at_s in times_s])
     alert = {"alertname": "DatabaseConnectionFailure", "alertstate": "pending"}
-    watched = Watched([(board["title"], panel, [products, orders])], [(alert, [(_ZERO_S + 45, 1.0)])], 15.0)
+    watched = MonitoredPeriod([(board["title"], panel, [products, orders])], [(alert, [(_ZERO_S + 45, 1.0)])], 15.0)
     return [as_observation(60.0, found), as_observation(61.0, signals(watched, topology, found, _ZERO_S))]
 
 
 def _checkout() -> FailedRequest:
     spans = (
-        Span(0, "api-gateway", "POST /api/orders/checkout", 0.0, 0.0241, "503"),
-        Span(1, "api-gateway", "send orders-service", 0.0008, 0.0226),
-        Span(2, "orders-service", "POST /api/orders/checkout", 0.0031, 0.0192, "503"),
-        Span(3, "orders-service", "SELECT baskets", 0.0044, 0.0171, "OperationalError"),
+        NestedSpan(0, "api-gateway", "POST /api/orders/checkout", 0.0, 0.0241, "503"),
+        NestedSpan(1, "api-gateway", "send orders-service", 0.0008, 0.0226),
+        NestedSpan(2, "orders-service", "POST /api/orders/checkout", 0.0031, 0.0192, "503"),
+        NestedSpan(3, "orders-service", "SELECT baskets", 0.0044, 0.0171, "OperationalError"),
     )
     lines = (
         _line(0.0, "orders-service", level="error", message="database lost", reason="(2013, 'Lost connection')"),

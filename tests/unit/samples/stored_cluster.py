@@ -26,7 +26,7 @@ from sim.cluster.resources import (
     uid_of,
 )
 from sim.cluster.shared import guarding, lease
-from sim.cluster.shared.requests import Target
+from sim.cluster.shared.requests import ResourcePath
 from sim.verify.deployment import egress_block as fencing
 from tests.unit.samples.api_server_stub import ApiServer, Reply, Request, api_server
 
@@ -93,7 +93,7 @@ class StoredCluster:
         return [found for path, found in self.objects.items() if path.rpartition("/")[0] == collection]
 
     def _get(self, request: Request) -> Reply:
-        if Target.of(request.path).name:
+        if ResourcePath.of(request.path).name:
             return (200, self.objects[request.path]) if request.path in self.objects else _NOT_FOUND
         items = self._listed(request.path)
         if selector := request.parameters.get("labelSelector"):
@@ -103,7 +103,7 @@ class StoredCluster:
 
     def _post(self, request: Request) -> Reply:
         new = request.body
-        resource = Resource(new["apiVersion"], Target.of(request.path).plural, new["kind"])
+        resource = Resource(new["apiVersion"], ResourcePath.of(request.path).plural, new["kind"])
         if resource.path(namespace_of(new), name_of(new)) in self.objects:
             return _CONFLICT
         stored = self.add(resource, namespace_of(new), name_of(new), **new)
@@ -140,7 +140,7 @@ class StoredCluster:
         return 200, self.objects[request.path]
 
     def _delete(self, request: Request) -> Reply:
-        if not Target.of(request.path).name:
+        if not ResourcePath.of(request.path).name:
             for found in self._listed(request.path):
                 self._collect(f"{request.path}/{name_of(found)}")
             return 200, {}

@@ -85,7 +85,7 @@ def _wait_for_interrupt(context: ScenarioContext) -> None:
         _file(context.scenario.replace("/", "-")).touch()
         _wait_until_exists(_file("never"))
     finally:
-        context.record("mended", "redis", Outcome.OK)
+        context.record("healed", "redis", Outcome.OK)
 
 
 def _ignore_interrupts(context: ScenarioContext) -> None:

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import pytest
 from sim.scenarios.isolation.checks.access import Access
-from sim.scenarios.isolation.checks.databases import Edge, expected_access, judge_access, observed_access
+from sim.scenarios.isolation.checks.databases import LoginEdge, expected_access, judge_access, observed_access
 
 from sim.checks.operations import CANARY, LOGIN
 from sim.history import Observation, Outcome
 from sim.verdict import Status
 from tests.unit.samples.histories.drill_histories import evidence, seen, topology
 
-_OWN = Edge("auth_user", "auth-service-mysql", "auth_db")
-_FOREIGN = Edge("auth_user", "orders-service-mysql", "orders_db")
-_ROOT = Edge("root", "auth-service-mysql", "")
+_OWN = LoginEdge("auth_user", "auth-service-mysql", "auth_db")
+_FOREIGN = LoginEdge("auth_user", "orders-service-mysql", "orders_db")
+_ROOT = LoginEdge("root", "auth-service-mysql", "")
 
 
-def _login(edge: Edge, code: str) -> Observation:
+def _login(edge: LoginEdge, code: str) -> Observation:
     outcome = Outcome.INDETERMINATE if not code else Outcome.OK if code == "0" else Outcome.FAILED
     return seen(1.0, LOGIN, edge.server, outcome, user=edge.user, database=edge.database, owner=True, code=code)
 
@@ -101,7 +101,7 @@ def test_login_contrary_to_the_document_fails(codes: dict[str, str]) -> None:
         (_canary(), "not probed"),
         ([*_history(), _login(_FOREIGN, "")], "no answer"),
         (_history(foreign="1040"), "an inconclusive answer"),
-        ([*_history(), _login(Edge("stranger", "auth-service-mysql", ""), "1045")], "not in the document"),
+        ([*_history(), _login(LoginEdge("stranger", "auth-service-mysql", ""), "1045")], "not in the document"),
     ],
 )
 def test_missing_canary_probe_or_answer_is_unknown(history: list[Observation], message: str) -> None:

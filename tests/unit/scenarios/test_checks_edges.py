@@ -13,10 +13,10 @@ from sim.scenarios.isolation.checks.edges import Claim, judge_edges, policies_of
 
 from sim.checks.operations import CANARY, EDGES, PODS
 from sim.history import Observation, Outcome
-from sim.policies.objects import Cluster, Direction, Protocol
+from sim.policies.objects import Direction, PolicyCluster, Protocol
 from sim.policies.verdict import oracle_of
 from sim.scenario import Evidence
-from sim.stacks.probing.model import NO_GREETING, NO_REPLY, NODE, Answer, Edge, Reach
+from sim.stacks.probing.model import NO_GREETING, NO_REPLY, NODE, Edge, ProbeAnswer, Reach
 from sim.topology.model import Topology
 from sim.topology.plan.cluster import cluster_of
 from sim.verdict import Status, Verdict
@@ -29,7 +29,7 @@ _ASKED = (_OPEN, _CLOSED)
 _AT_NODE = Edge(NODE, _REDIS, Protocol.TCP, 6379)
 
 
-def _selection(cluster: Cluster, topology: Topology) -> Sequence[Edge]:
+def _selection(cluster: PolicyCluster, topology: Topology) -> Sequence[Edge]:
     del cluster, topology
     return _ASKED
 
@@ -39,7 +39,7 @@ Change = Callable[[dict[Edge, Reach | str]], None]
 
 
 @functools.cache
-def _cluster() -> Cluster:
+def _cluster() -> PolicyCluster:
     return cluster_of(plan())
 
 
@@ -209,9 +209,9 @@ def test_recorded_pods_and_edges_are_read_back_unchanged() -> None:
     assert seen[0] == replace(cluster, policies=())
     assert seen[1] == {_REDIS}
     answers = {
-        _OPEN: Answer(Reach.CONNECTED, 1.0, NO_GREETING),
-        replace(_OPEN, protocol=Protocol.UDP): Answer(Reach.CONNECTED, 1.0, NO_REPLY),
-        replace(_OPEN, port=1): Answer(Reach.PROBER_FAILED, 0.0, "it died"),
+        _OPEN: ProbeAnswer(Reach.CONNECTED, 1.0, NO_GREETING),
+        replace(_OPEN, protocol=Protocol.UDP): ProbeAnswer(Reach.CONNECTED, 1.0, NO_REPLY),
+        replace(_OPEN, port=1): ProbeAnswer(Reach.PROBER_FAILED, 0.0, "it died"),
     }
     written = _observation(EDGES, _REDIS, actor=_AUTH, **found_detail(answers))
     assert written.detail["evidence"] == "it died"

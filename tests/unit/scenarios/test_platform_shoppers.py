@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any, cast
 
-from sim.scenarios.platform.shoppers import LOGIN, Login, Shopper
+from sim.scenarios.platform.shoppers import LOGIN, ShopLogin, Shopper
 
 from sim.servers.protocols.http_protocol import HttpGateway, HttpReply
 
@@ -26,7 +26,7 @@ class _Gateway:
 
 
 def _shopper(gateway: _Gateway, *, stays: bool) -> Shopper:
-    login = Login("shopper@example.com", "a password")
+    login = ShopLogin("shopper@example.com", "a password")
     return Shopper(cast("HttpGateway", gateway), login, "198.18.0.1", "u-1", "first", stays)
 
 

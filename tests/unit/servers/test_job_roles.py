@@ -10,18 +10,18 @@ import pytest
 from sim.clock import SystemClock
 from sim.servers.discovered.searching import Searching
 from sim.servers.discovered.tables import Table, search_tables
-from sim.servers.discovered.usage import OTHER_JOBS, IdSearch, Role
+from sim.servers.discovered.usage import OTHER_JOBS, IdSearch, LocationRole
 from sim.servers.redis.discovered.key_roles import role_of
 
 
 @pytest.mark.parametrize(
     ("row", "role"),
     [
-        ({"reserved_at": None, "available_at": 5}, Role.QUEUED),
-        ({"reserved_at": 7, "available_at": 5}, Role.IN_FLIGHT),
-        ({"reserved_at": None, "available_at": int(time.time()) + 10**6}, Role.DELAYED),
-        ({"state": "scheduled", "scheduled_at": datetime(2999, 1, 1, tzinfo=UTC)}, Role.DELAYED),
-        ({"state": "failed", "locked_at": 7}, Role.QUEUED),
+        ({"reserved_at": None, "available_at": 5}, LocationRole.QUEUED),
+        ({"reserved_at": 7, "available_at": 5}, LocationRole.IN_FLIGHT),
+        ({"reserved_at": None, "available_at": int(time.time()) + 10**6}, LocationRole.DELAYED),
+        ({"state": "scheduled", "scheduled_at": datetime(2999, 1, 1, tzinfo=UTC)}, LocationRole.DELAYED),
+        ({"state": "failed", "locked_at": 7}, LocationRole.QUEUED),
         ({"state": "done", "locked_at": 7}, None),
     ],
 )
@@ -35,12 +35,12 @@ def test_a_row(row, role):
 @pytest.mark.parametrize(
     ("key", "key_type", "role"),
     [
-        ("{bull}:mail:active", "list", Role.IN_FLIGHT),
-        ("{shop}:orders:all", "list", Role.STORED),
-        ("queue:audit_log", "list", Role.QUEUED),
-        ("audit_log", "list", Role.TRANSIENT),
-        ("app_queues:default:delayed", "zset", Role.DELAYED),
-        ("app_queues:default:notify", "list", Role.TRANSIENT),
+        ("{bull}:mail:active", "list", LocationRole.IN_FLIGHT),
+        ("{shop}:orders:all", "list", LocationRole.STORED),
+        ("queue:audit_log", "list", LocationRole.QUEUED),
+        ("audit_log", "list", LocationRole.TRANSIENT),
+        ("app_queues:default:delayed", "zset", LocationRole.DELAYED),
+        ("app_queues:default:notify", "list", LocationRole.TRANSIENT),
     ],
 )
 def test_a_key(key, key_type, role):

@@ -12,7 +12,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 import trustme
 
-from sim.stacks.probing.calls import Called, Series, Target, command, read
+from sim.stacks.probing.calls import Called, CallTarget, Series, command, read
 
 _HOST = "shop.example.com"
 
@@ -49,7 +49,7 @@ def port() -> Iterator[int]:
 
 def _send(port: int, *series: Series) -> tuple[tuple[Called, ...], ...]:
     patient = [replace(one, timeout_s=60.0, lasts_s=60.0) for one in series]
-    argv = command(Target("127.0.0.1", port, _HOST), patient)
+    argv = command(CallTarget("127.0.0.1", port, _HOST), patient)
     return read(subprocess.run(argv, capture_output=True, text=True, check=True, timeout=60).stdout)
 
 

@@ -9,7 +9,7 @@ import pytest
 from docker.errors import APIError
 from requests import Response
 
-from sim.engine.connection import Address
+from sim.engine.connection import EngineAddress
 from sim.errors import RigError
 from sim.stacks import sweeping
 from sim.stacks.saved import state
@@ -74,7 +74,7 @@ def test_state_is_forgotten_only_of_a_stack_that_is_gone_and_that_nobody_starts(
 
 
 def test_state_of_a_stack_on_another_engine_is_kept(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sweeping, "address_of", lambda _client: Address("unix:///this", "a test"))
+    monkeypatch.setattr(sweeping, "address_of", lambda _client: EngineAddress("unix:///this", "a test"))
     for stack_id, engine in (("gone", "unix:///this"), ("elsewhere", "ssh://other")):
         state.folder(stack_id).mkdir(parents=True)
         state.engine_file(stack_id).write_text(engine)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from sim.cluster.nodes.changes import Change
+from sim.cluster.nodes.changes import FileChange
 from sim.develop.checkpoints.members import Member
 from sim.testing.manifest_files import Mount, StackFiles
 
@@ -13,4 +13,4 @@ from sim.testing.manifest_files import Mount, StackFiles
 )
 def test_the_path_is_that_below_its_mount(sub_path, expected):
     files = StackFiles(None, [], {"pvc": [Mount(Member("web", {}, plan_name="web"), "main", "/uploads", sub_path)]})
-    assert files.describe(Change("pvc", "was changed", "web/scan")) == f"{expected} was changed."
+    assert files.describe(FileChange("pvc", "was changed", "web/scan")) == f"{expected} was changed."

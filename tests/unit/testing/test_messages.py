@@ -40,7 +40,7 @@ def test_other_output_and_a_cut_line_are_no_messages():
 
 @pytest.mark.parametrize(("python", "evidence"), [("/no/python", "No such file"), ("/bin/sh", "sh")])
 def test_an_agent_that_does_not_start_is_an_error_with_its_last_words(python, evidence):
-    broken = link.Link(python, {})
+    broken = link.AgentLink(python, {})
     with pytest.raises(RigError, match="has exited") as caught:
         broken.call("heal_all")
     assert evidence in caught.value.evidence

@@ -14,7 +14,7 @@ from sim.documented.servers.planning.pods import build_plan
 from sim.documented.topology.plan.backing import with_one_broker_node
 from sim.errors import BadInput
 from sim.support.locks import lock, try_lock
-from sim.testing.keeper import Request
+from sim.testing.keeper import KeeperRequest
 from sim.testing.marks import names_of, request_for
 from sim.topology.plan.model import Plan
 from tests.unit.samples.topologies.plan_sample import SUBNET, images, packaged
@@ -84,7 +84,9 @@ def test_request_combines_the_services_and_options_of_all_marks() -> None:
         pytest.mark.sim("ordrs").mark,
         pytest.mark.sim(["orders"]).mark,
     ]
-    assert request_for(marks, None, "10m") == Request(("orders", "products"), "", broker_cluster=True, idle_s=600.0)
+    assert request_for(marks, None, "10m") == KeeperRequest(
+        ("orders", "products"), "", broker_cluster=True, idle_s=600.0
+    )
 
 
 def test_lock_is_shared_or_exclusive_and_void_once_its_file_is_removed(tmp_path: Path) -> None:

@@ -6,7 +6,7 @@ import pytest
 
 from sim.cluster.operators.rabbitmq_objects import rabbitmq_objects
 from sim.errors import BadInput
-from sim.manifests.audit.answers import Answer, ServerAnswers
+from sim.manifests.audit.answers import AdmissionAnswer, ServerAnswers
 from sim.manifests.audit.audit import audit_set
 from sim.servers.discovered.mirrors import official_image_behind_mirror
 from sim.support.settings.project import find_project
@@ -57,7 +57,7 @@ def test_settings_that_an_editor_has_spoilt(tmp_path, text, cause):
 def test_one_misspelt_key_is_one_error(tmp_path, key, errors):
     job = made("Job", "a", "batch/v1", spec={"template": {key: {}}})
     said = f'unknown field "spec.template.{key}"', "spec.template.spec.containers: Required value"
-    answers = ServerAnswers("1", [Answer(known(job), words) for words in said])
+    answers = ServerAnswers("1", [AdmissionAnswer(known(job), words) for words in said])
     findings = audit_set(unit_of(tmp_path, job).manifests, tmp_path, answers).findings
     assert sum(finding.rule.name == "manifest-refused" for finding in findings) == errors
 

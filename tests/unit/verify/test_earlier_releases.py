@@ -31,10 +31,10 @@ def _key(failure: Result, *others: Result) -> str:
     [
         (_stored("data-not-persistent", "the data of Redis in /data is on emptyDir"), "data-not-persistent/redis"),
         (
-            _stored("writes-lost", "Lost.", subject=_DB, mend="Keep /var/lib/mysql on a PersistentVolumeClaim."),
+            _stored("writes-lost", "Lost.", subject=_DB, fix="Keep /var/lib/mysql on a PersistentVolumeClaim."),
             "data-not-persistent/mysql",
         ),
-        (_stored("writes-lost", "Lost.", subject=_DB, mend="Turn on its log."), "writes-lost/mysql"),
+        (_stored("writes-lost", "Lost.", subject=_DB, fix="Turn on its log."), "writes-lost/mysql"),
         (_stored("documented-open", "port 80 is open", "allowed by shop/open ingress[0]"), "policy-too-wide/shop/open"),
         (_stored("documented-open", "port 80 is open", "no NetworkPolicy isolates its pods"), "policy-missing/shop"),
         (_stored("documented-blocked", "shut", "no egress rule allows it in front/deny"), "egress-blocked/front"),

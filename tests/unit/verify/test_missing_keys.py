@@ -36,4 +36,4 @@ def test_the_fix_names_the_key_and_why_it_is_not_added(written: list[Object], li
     detail |= {"definite": True, "missing": json.loads(json.dumps(asdict(missing))) if missing else None}
     history = [seen(ops.UPGRADE_BEGAN, ""), seen(ops.UPGRADED, _WEB, ok=False, **detail)]
     (result,) = judge_upgrade(history, inventory)
-    assert advice in result.mend
+    assert advice in result.fix

@@ -23,8 +23,8 @@ from sim.verify.options import LiveOptions
 def test_options_and_cluster_agree_on_what_sim_may_do(options, kind, allowed, monkeypatch):
     monkeypatch.setattr("sim.cluster.own_cluster.NodeImages", Mock())
     monkeypatch.setattr("sim.cluster.own_cluster.NodePods", Mock())
-    remit = Mock(**{"consent.namespaces": ()})
-    cluster = kind(Mock(), Mock(), Mock()) if kind is OwnCluster else kind(Mock(), remit, Mock(), Mock())
+    authorization = Mock(**{"consent.namespaces": ()})
+    cluster = kind(Mock(), Mock(), Mock()) if kind is OwnCluster else kind(Mock(), authorization, Mock(), Mock())
 
     assert cluster.capabilities == options.capabilities
     names = ("deploys_workloads", "may_change_workloads", "controls_nodes")

@@ -31,7 +31,7 @@ def _reworded(result: Result) -> Result:
         result,
         message=_in_other_words(result.message),
         evidence=tuple(map(_in_other_words, result.evidence)),
-        mend=_in_other_words(result.mend),
+        fix=_in_other_words(result.fix),
     )
 
 
@@ -41,7 +41,7 @@ def _assert_the_same_causes(report: Report, reworded: Report) -> None:
     for cause, again in zip(causes_of(report), causes_of(reworded), strict=True):
         assert [result.key for result in again.results] == [result.key for result in cause.results]
         assert replace(again, results=(), fix="") == replace(cause, results=(), fix="")
-        is_advice = any(result.mend == cause.fix for result in report.results)
+        is_advice = any(result.fix == cause.fix for result in report.results)
         assert again.fix == (_in_other_words(cause.fix) if is_advice else cause.fix)
     assert reworded.repeat_commands() == report.repeat_commands()
     assert reworded.measured == report.measured

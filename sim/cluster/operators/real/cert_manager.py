@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from sim.cluster.operators.real.operator import Platform, RealOperator, read_objects
+from sim.cluster.operators.real.operator import ClusterPurpose, RealOperator, read_objects
 from sim.cluster.resources import Object
 from sim.engine.images.lock import load_lock
 from sim.engine.images.resolution import ImageUnavailableError
@@ -48,7 +48,7 @@ def local_issuer(name: str, namespace: str = "") -> list[Object]:
     ]
 
 
-def _on_platform(objects: list[Object], platform: Platform) -> list[Object]:
+def _on_platform(objects: list[Object], platform: ClusterPurpose) -> list[Object]:
     """Returns the objects, with the ClusterIssuer that the rendered Certificate names."""
     ingress = platform.topology.ingress
     return [*objects, *local_issuer(ingress.certificate_issuer)] if ingress else objects

@@ -15,7 +15,7 @@ _RBAC = "rbac.authorization.k8s.io"
 
 
 @dataclass(frozen=True, slots=True)
-class Platform:
+class ClusterPurpose:
     """What a cluster was made for. Its LoadBalancer Services get their connections from ``load_balancer``."""
 
     topology: Topology
@@ -38,7 +38,7 @@ class RealOperator:
     """From a folder with those files to the objects to apply."""
     canary: Object | None = None
     """A valid object that its webhooks see. They work once a dry run of this is accepted."""
-    on_platform: Callable[[list[Object], Platform], list[Object]] | None = None
+    on_platform: Callable[[list[Object], ClusterPurpose], list[Object]] | None = None
     """Adapts the objects to the rendered tree. Custom resources among them are created once the operator is ready."""
 
 

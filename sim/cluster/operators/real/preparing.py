@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from sim.cluster.applying import in_order
 from sim.cluster.cluster import Cluster
 from sim.cluster.documented_images import component_of, resolve_documented
-from sim.cluster.operators.real.operator import Platform, RealOperator
+from sim.cluster.operators.real.operator import ClusterPurpose, RealOperator
 from sim.cluster.resources import DEPLOYMENTS, Object
 from sim.engine.connection import connect
 from sim.engine.images.building import stop_builds
@@ -97,7 +97,9 @@ def for_cluster(prepared: Prepared, cluster: Cluster) -> Prepared:
     adapt = prepared.operator.on_platform
     if adapt is None:
         return prepared
-    platform = Platform(parse_topology(cluster.topology, "the cluster's topology"), ",".join(cluster.machine_addresses))
+    platform = ClusterPurpose(
+        parse_topology(cluster.topology, "the cluster's topology"), ",".join(cluster.machine_addresses)
+    )
     return replace(prepared, objects=in_order(adapt(list(prepared.objects), platform)))
 
 

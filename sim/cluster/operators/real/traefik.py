@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sim.cluster.builders import kubernetes_object
-from sim.cluster.operators.real.operator import Platform, RealOperator, service_account
+from sim.cluster.operators.real.operator import ClusterPurpose, RealOperator, service_account
 from sim.cluster.operators.real.traefik_kinds import definitions
 from sim.cluster.operators.traefik import traefik_location, traefik_server
 from sim.cluster.resources import Object
@@ -40,7 +40,7 @@ def _objects(name: str = KIND, namespace: str = KIND, load_balancer: str = "") -
     ]
 
 
-def _on_platform(_: list[Object], platform: Platform) -> list[Object]:
+def _on_platform(_: list[Object], platform: ClusterPurpose) -> list[Object]:
     return _objects(*traefik_location(platform.topology), platform.load_balancer)
 
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 from sim.documented.backends.interface import Backend, FoundStack
 from sim.documented.backends.preparing import StackOptions
 from sim.documented.backends.stack_under_test import StackUnderTest
@@ -23,13 +23,13 @@ from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import Plan
 
 if TYPE_CHECKING:
-    from sim.cluster.shared.cluster import Remit
+    from sim.cluster.shared.cluster import Authorization
 
 
 @dataclass(frozen=True)
 class NamedContext(Backend):
     environment: EnvironmentName
-    limits: Limits
+    limits: RunLimits
     say: Say
     disposable: tuple[str, ...] = ()
 
@@ -57,14 +57,14 @@ class NamedContext(Backend):
         kept = {server.name for server in on_a_cluster.servers}
         return replace(plan, servers=tuple(server for server in plan.servers if server.name in kept), departures=())
 
-    def remit(self, name: str, plan: Plan) -> Remit:
+    def authorization(self, name: str, plan: Plan) -> Authorization:
         from sim.cluster.api import Context, KubernetesApi
-        from sim.cluster.shared.cluster import Remit
+        from sim.cluster.shared.cluster import Authorization
         from sim.cluster.shared.consent import ask_consent
         from sim.documented.kubernetes.shared.stack import ACTIVITIES, namespaces_of
 
         consent = ask_consent(KubernetesApi(Context(name)), namespaces_of(plan), ACTIVITIES, self.disposable)
-        return Remit(consent, ACTIVITIES, self.limits)
+        return Authorization(consent, ACTIVITIES, self.limits)
 
     def find(self, name: str | None, topology_path: Path | None, say: Say) -> FoundStack:
         """Finds the stack, and only reads."""
@@ -72,11 +72,11 @@ class NamedContext(Backend):
 
         file = read_topology_file(topology_path, say)
         plan = self.documented(file)
-        remit = self.remit(str(name), plan)
-        for namespace, why in remit.consent.refused.items():
+        authorization = self.authorization(str(name), plan)
+        for namespace, why in authorization.consent.refused.items():
             say(f"skipped: the namespace {namespace}, because {why}")
-        running = as_it_runs(plan, remit.consent)
-        visible = {server.kind for server in plan.servers if server.namespace in remit.consent.namespaces}
+        running = as_it_runs(plan, authorization.consent)
+        visible = {server.kind for server in plan.servers if server.namespace in authorization.consent.namespaces}
         expected = frozenset(kind for kind in visible if KINDS[kind].on_kubernetes == "overlay")
         return FoundStack(str(name), file, running, expected - {server.kind for server in running.servers})
 
@@ -84,5 +84,5 @@ class NamedContext(Backend):
     def attach(self, found: FoundStack) -> Iterator[StackUnderTest]:
         from sim.documented.kubernetes.shared.stack import shared_stack
 
-        with shared_stack(self.remit(found.name, found.plan), found, self.say) as stack:
+        with shared_stack(self.authorization(found.name, found.plan), found, self.say) as stack:
             yield stack

@@ -33,7 +33,7 @@ class ContextSafeguard(Safeguard):
         self._gate.raise_if_stopped()
         leftover = as_leftover(what, undo, self._secrets)
         try:
-            self._hold.owe(leftover)
+            self._hold.add_leftover(leftover)
         except BaseException:
             self._hold.settle(leftover)
             raise
@@ -51,7 +51,7 @@ class ContextSafeguard(Safeguard):
     def heal(self, servers: Servers, say: Callable[[str], None]) -> None:
         """Applies what this run or an earlier one has left open on servers, newest first."""
         with self._gate.cleaning_up():
-            for leftover in reversed([duty for duty in self._hold.owed() if "path" not in duty]):
+            for leftover in reversed([duty for duty in self._hold.leftovers() if "path" not in duty]):
                 try:
                     with self._gate.declaring(effect_of(leftover)):
                         apply_leftover(leftover, servers, self._secrets)

@@ -18,7 +18,7 @@ from sim.cluster.pods.server_pods import ServerPods
 from sim.cluster.pods.view import PodView, main_container
 from sim.cluster.probing.relay import Relay, admit_clients, relay_in
 from sim.cluster.resources import Object
-from sim.cluster.shared.cluster import Remit, SharedCluster, shared_cluster
+from sim.cluster.shared.cluster import Authorization, SharedCluster, shared_cluster
 from sim.cluster.shared.consent import Consent
 from sim.documented.backends.interface import FoundStack
 from sim.documented.kubernetes.network import with_addresses
@@ -151,15 +151,15 @@ class SharedStack:
 
 
 @contextmanager
-def shared_stack(remit: Remit, found: FoundStack, say: Say) -> Iterator[SharedStack]:
+def shared_stack(authorization: Authorization, found: FoundStack, say: Say) -> Iterator[SharedStack]:
     with (
-        shared_cluster(KubernetesApi(Context(found.name)), remit, say) as cluster,
+        shared_cluster(KubernetesApi(Context(found.name)), authorization, say) as cluster,
         relay_in(cluster) as relay,
         cluster.gate.declaring(Effect.READS),  # between scenarios
     ):
         for namespace in cluster.namespaces:
             admit_clients(cluster, namespace)
-        stack = SharedStack(cluster, relay, found, remit.consent)
+        stack = SharedStack(cluster, relay, found, authorization.consent)
         served = [server for server in found.plan.servers if server.ports and stack.control.ready(server.name)]
         poll(
             lambda: not any(relay.refusal(server.address, server.ports[0].number) for server in served),

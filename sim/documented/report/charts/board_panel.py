@@ -24,7 +24,7 @@ _KIB = 1024.0
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class LegendRow:
     """One line of a panel's legend. ``latest`` is empty for a series that has ended, ``colour`` is its curve's."""
 
     name: str
@@ -40,7 +40,7 @@ class DrawnPanel:
 
     title: str
     description: str
-    rows: tuple[Row, ...]
+    rows: tuple[LegendRow, ...]
     picture: Markup
 
 
@@ -87,7 +87,7 @@ def drawn_panel(
     for number, course in enumerate(courses):
         latest = course.latest(live_since_s)
         shown, bad = ("", False) if latest is None else (value_text(latest, unit), is_bad(panel, latest))
-        rows.append(Row(course.name, shown, value_text(max(course.numbers), unit), bad, number % COLOURS))
+        rows.append(LegendRow(course.name, shown, value_text(max(course.numbers), unit), bad, number % COLOURS))
     picture = Markup("") if panel.get("type") == "stat" else chart(panel, courses, from_s, to_s)
     return DrawnPanel(panel["title"], panel["description"], tuple(sorted(rows, key=lambda row: not row.bad)), picture)
 

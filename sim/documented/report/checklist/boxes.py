@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 
-class Phase(StrEnum):
+class ChecklistPhase(StrEnum):
     PRE_PRODUCTION = "pre-production"
     DEPLOYMENT = "deployment"
     POST_DEPLOYMENT = "post-deployment"
@@ -21,7 +21,7 @@ class Runs:
 
 
 @dataclass(frozen=True, slots=True)
-class Manifests:
+class RequiredKinds:
     """The manifests have an object of each kind (``A|B``: either), and the rules of ``sim audit`` hold."""
 
     kinds: tuple[str, ...]
@@ -38,9 +38,9 @@ class ByHand:
 
 @dataclass(frozen=True, slots=True)
 class Box:
-    phase: Phase
+    phase: ChecklistPhase
     text: str
-    evidence: Runs | Manifests | ByHand
+    evidence: Runs | RequiredKinds | ByHand
 
 
 # The group's other scenarios are about clusters that are only planned.
@@ -51,92 +51,100 @@ _BACKUP_SCENARIOS = tuple(
 
 BOXES = (
     Box(
-        Phase.PRE_PRODUCTION,
+        ChecklistPhase.PRE_PRODUCTION,
         "Every Secret comes from the External Secrets Operator",
-        Manifests(("ExternalSecret",), ("secret-in-manifest",)),
+        RequiredKinds(("ExternalSecret",), ("secret-in-manifest",)),
     ),
-    Box(Phase.PRE_PRODUCTION, "NetworkPolicies are tested", Runs(("isolation",))),
+    Box(ChecklistPhase.PRE_PRODUCTION, "NetworkPolicies are tested", Runs(("isolation",))),
     Box(
-        Phase.PRE_PRODUCTION,
+        ChecklistPhase.PRE_PRODUCTION,
         "RBAC roles and ServiceAccounts are configured",
-        Manifests(("ServiceAccount", "RoleBinding"), ("role-missing",)),
+        RequiredKinds(("ServiceAccount", "RoleBinding"), ("role-missing",)),
     ),
     Box(
-        Phase.PRE_PRODUCTION,
+        ChecklistPhase.PRE_PRODUCTION,
         "TLS certificates are issued",
         ByHand("the cluster administrator", "kubectl get certificates -A: each is ready"),
     ),
     Box(
-        Phase.PRE_PRODUCTION,
+        ChecklistPhase.PRE_PRODUCTION,
         "Databases are backed up, and backups tested",
         Runs(_BACKUP_SCENARIOS, "These backups are sim's own, not those that your cluster makes"),
     ),
-    Box(Phase.PRE_PRODUCTION, "Dashboards exist, and show faults", Runs(("observability/board*",))),
+    Box(ChecklistPhase.PRE_PRODUCTION, "Dashboards exist, and show faults", Runs(("observability/board*",))),
     Box(
-        Phase.PRE_PRODUCTION,
+        ChecklistPhase.PRE_PRODUCTION,
         "Alerts are configured and tested",
         Runs(("alerts", "conformance/prometheus-alert-rules", "conformance/alertmanager-*")),
     ),
     Box(
-        Phase.PRE_PRODUCTION,
+        ChecklistPhase.PRE_PRODUCTION,
         "The recovery plan is written",
         ByHand("the on-call engineer", "follow it once, exactly as written"),
     ),
-    Box(Phase.PRE_PRODUCTION, "Load tests are done", Runs(("throughput",))),
+    Box(ChecklistPhase.PRE_PRODUCTION, "Load tests are done", Runs(("throughput",))),
     Box(
-        Phase.PRE_PRODUCTION,
+        ChecklistPhase.PRE_PRODUCTION,
         "Images and manifests are scanned",
         ByHand("the security owner", "scan the images; sim audit checks the manifests"),
     ),
-    Box(Phase.DEPLOYMENT, "Argo CD has its applications", Manifests(("Application",))),
+    Box(ChecklistPhase.DEPLOYMENT, "Argo CD has its applications", RequiredKinds(("Application",))),
     Box(
-        Phase.DEPLOYMENT,
+        ChecklistPhase.DEPLOYMENT,
         "DNS records are up to date",
         ByHand("the cluster administrator", "resolve each host from outside"),
     ),
-    Box(Phase.DEPLOYMENT, "Ingress rules are configured", Manifests(("Ingress|IngressRoute",), ("backend-missing",))),
     Box(
-        Phase.DEPLOYMENT,
+        ChecklistPhase.DEPLOYMENT,
+        "Ingress rules are configured",
+        RequiredKinds(("Ingress|IngressRoute",), ("backend-missing",)),
+    ),
+    Box(
+        ChecklistPhase.DEPLOYMENT,
         "HPAs and PodDisruptionBudgets are configured",
-        Manifests(
+        RequiredKinds(
             ("HorizontalPodAutoscaler", "PodDisruptionBudget"),
             ("drain-blocked", "budget-without-pods", "autoscaler-without-target", "metric-without-request"),
         ),
     ),
-    Box(Phase.DEPLOYMENT, "Namespaces have ResourceQuotas", Manifests(("ResourceQuota",), ("quota-exceeded",))),
     Box(
-        Phase.DEPLOYMENT,
+        ChecklistPhase.DEPLOYMENT,
+        "Namespaces have ResourceQuotas",
+        RequiredKinds(("ResourceQuota",), ("quota-exceeded",)),
+    ),
+    Box(
+        ChecklistPhase.DEPLOYMENT,
         "Backups are verified on a schedule",
         ByHand("the database administrator", "name the job, and who reads its result"),
     ),
-    Box(Phase.DEPLOYMENT, "Runbooks are complete: each drill wrote its own", Runs(("failover",))),
-    Box(Phase.DEPLOYMENT, "People are on call", ByHand("the team lead", "next month's rota has no gap")),
+    Box(ChecklistPhase.DEPLOYMENT, "Runbooks are complete: each drill wrote its own", Runs(("failover",))),
+    Box(ChecklistPhase.DEPLOYMENT, "People are on call", ByHand("the team lead", "next month's rota has no gap")),
     Box(
-        Phase.DEPLOYMENT,
+        ChecklistPhase.DEPLOYMENT,
         "The incident response plan is ready",
         ByHand("the on-call engineer", "everybody on the rota has found it by themselves"),
     ),
-    Box(Phase.POST_DEPLOYMENT, "Health checks pass", Runs(("conformance/servers-running", "platform"))),
+    Box(ChecklistPhase.POST_DEPLOYMENT, "Health checks pass", Runs(("conformance/servers-running", "platform"))),
     Box(
-        Phase.POST_DEPLOYMENT,
+        ChecklistPhase.POST_DEPLOYMENT,
         "Metrics are collected",
         Runs(("conformance/prometheus-*", "conformance/*-exporter-*")),
     ),
     Box(
-        Phase.POST_DEPLOYMENT,
+        ChecklistPhase.POST_DEPLOYMENT,
         "Logs are collected and can be searched",
         ByHand("the on-call engineer", "find every line of one order"),
     ),
-    Box(Phase.POST_DEPLOYMENT, "Traces are visible", Runs(("observability/tracing-*",))),
-    Box(Phase.POST_DEPLOYMENT, "Alerts reach people", Runs(("conformance/alertmanager-delivers-*",))),
-    Box(Phase.POST_DEPLOYMENT, "A performance baseline is recorded", Runs(("throughput",))),
+    Box(ChecklistPhase.POST_DEPLOYMENT, "Traces are visible", Runs(("observability/tracing-*",))),
+    Box(ChecklistPhase.POST_DEPLOYMENT, "Alerts reach people", Runs(("conformance/alertmanager-delivers-*",))),
+    Box(ChecklistPhase.POST_DEPLOYMENT, "A performance baseline is recorded", Runs(("throughput",))),
     Box(
-        Phase.POST_DEPLOYMENT,
+        ChecklistPhase.POST_DEPLOYMENT,
         "Costs are monitored",
         ByHand("the billing owner", "a budget with an alert is set at the provider"),
     ),
     Box(
-        Phase.POST_DEPLOYMENT,
+        ChecklistPhase.POST_DEPLOYMENT,
         "The documentation is up to date",
         ByHand("the team lead", "the topology file is what runs: sim diff against the cluster's export"),
     ),

@@ -11,7 +11,7 @@ from enum import StrEnum
 
 from sim.documented.comparison.runs import Repeat
 from sim.documented.record import ScenarioResult
-from sim.documented.report.checklist.boxes import Box, ByHand, Manifests, Runs
+from sim.documented.report.checklist.boxes import Box, ByHand, RequiredKinds, Runs
 from sim.documented.report.summary import SUBJECT_WORDS
 from sim.documented.topology.promises import GivenUp
 from sim.manifests.audit.audit import Audit
@@ -38,7 +38,7 @@ class Ticked:
 
 
 @dataclass(frozen=True, slots=True)
-class Evidence:
+class ChecklistEvidence:
     """``runs`` are those that count, ``scenarios`` selects the ones to try for a topology by patterns.
 
     ``run_options`` are those with which ``sim run`` tries some scenarios so that they count here. ``rendered``: the
@@ -56,12 +56,12 @@ class Evidence:
     given_up: Callable[[Sequence[str]], Sequence[GivenUp]] = lambda _: ()
 
 
-def tick(box: Box, evidence: Evidence) -> Ticked:
+def tick(box: Box, evidence: ChecklistEvidence) -> Ticked:
     match box.evidence:
         case Runs(patterns, caveat):
             state, why = _by_runs(patterns, evidence)
             why += f". {caveat}" if caveat and state is State.SHOWN else ""
-        case Manifests() as wanted:
+        case RequiredKinds() as wanted:
             state, why = _by_manifests(wanted, evidence.manifests)
             if evidence.rendered:
                 state = State.OPEN if state is State.SHOWN else state
@@ -71,7 +71,7 @@ def tick(box: Box, evidence: Evidence) -> Ticked:
     return Ticked(box, state, why)
 
 
-def _by_runs(patterns: Sequence[str], evidence: Evidence) -> tuple[State, str]:
+def _by_runs(patterns: Sequence[str], evidence: ChecklistEvidence) -> tuple[State, str]:
     """The latest result of each scenario counts; one failure fails the box."""
     for promise in evidence.given_up(patterns):
         return State.BROKEN, f"the topology gives up {promise.key}: {promise.message}"
@@ -102,7 +102,7 @@ def _by_runs(patterns: Sequence[str], evidence: Evidence) -> tuple[State, str]:
     return State.SHOWN, f"{len(passed)} scenarios passed, since {oldest:%Y-%m-%d}{aside}; about {about}"
 
 
-def _latest(evidence: Evidence) -> Mapping[str, tuple[ScenarioResult, datetime]]:
+def _latest(evidence: ChecklistEvidence) -> Mapping[str, tuple[ScenarioResult, datetime]]:
     """Scenario → its latest result that is not too old, and when its run began."""
     found: dict[str, tuple[ScenarioResult, datetime]] = {}
     for run in sorted(evidence.runs, key=lambda run: run.began):
@@ -111,7 +111,7 @@ def _latest(evidence: Evidence) -> Mapping[str, tuple[ScenarioResult, datetime]]
     return found
 
 
-def _by_manifests(wanted: Manifests, audits: Sequence[Audit]) -> tuple[State, str]:
+def _by_manifests(wanted: RequiredKinds, audits: Sequence[Audit]) -> tuple[State, str]:
     rules = {REFUSED.name, NOT_BUILT.name, DUPLICATED.name, *wanted.rules}
     findings = [finding for audit in audits for finding in audit.findings if finding.rule.name in rules]
     if findings:

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from sim.documented.report.checklist.boxes import Phase
+from sim.documented.report.checklist.boxes import ChecklistPhase
 from sim.documented.report.checklist.evidence import State, Ticked
 from sim.support.wrapping import wrapped
 
 SYMBOLS = {State.SHOWN: "✓", State.BROKEN: "✗", State.OPEN: "?", State.BY_HAND: "☐"}
 TITLES = {
-    Phase.PRE_PRODUCTION: "Before production",
-    Phase.DEPLOYMENT: "At the deployment",
-    Phase.POST_DEPLOYMENT: "After the deployment",
+    ChecklistPhase.PRE_PRODUCTION: "Before production",
+    ChecklistPhase.DEPLOYMENT: "At the deployment",
+    ChecklistPhase.POST_DEPLOYMENT: "After the deployment",
 }
 LEGEND = "✓ met   ✗ not met   ? no evidence yet   ☐ manual check"
 _INDENT = " " * 6

@@ -26,7 +26,7 @@ from sim.documented.record import ScenarioResult
 from sim.documented.run.attempts import images_of
 from sim.documented.run.execution import result_of
 from sim.documented.run.scenario_runner import ScenarioRunner
-from sim.documented.run.session import Session
+from sim.documented.run.session import StackSession
 from sim.documented.run.workers.messages import (
     Answer,
     Assignment,
@@ -154,7 +154,7 @@ class _Worker:
     new: NewStack
     interruption: Interruption
     send: Send
-    session: Session | None = None
+    session: StackSession | None = None
 
     def work(self, mailbox: queue.SimpleQueue[Command | None]) -> None:
         """Handles commands until the parent ends the worker or dies."""
@@ -180,7 +180,7 @@ class _Worker:
         if self.session is None:
             request, history = self.assignment.request, History(self.assignment.history)
             given = (request.file.topology, self.new.stack, request.clock, request.seed, history, command.origin_s)
-            self.session = Session(ScenarioRunner(*given, resets=True), self.send)
+            self.session = StackSession(ScenarioRunner(*given, resets=True), self.send)
             self.session.start_metering(os.getppid())
         step = tuple(replace(self.table[name], parameters=given) for name, given in command.scenarios.items())
         try:

@@ -152,11 +152,11 @@ class Worker:
     ) -> tuple[tuple[ScenarioResult, ...], tuple[ServerRow, ...], Mapping[str, str]]:
         if not self.dead:
             try:
-                told = self._ask(ReportResults(), Results)
+                reported = self._ask(ReportResults(), Results)
             except SimError:
                 pass
             else:
-                return told.results, told.servers, told.logs
+                return reported.results, reported.servers, reported.logs
         results = run.judged(self.assignment.history, self.ran, images_of(up.plan)) if self.ran else ()
         return results, tuple(_lost(server) for server in up.plan.servers), {}
 

@@ -9,7 +9,7 @@ import json
 from typing import Final
 
 from sim.documented.servers.traefik.acme import ACME_SERVER, AUTHORITY_SECRET, DIRECTORY_PORT, NAMESPACE, certified_host
-from sim.documented.topology.plan.draft import Draft, pod_name, secret_name
+from sim.documented.topology.plan.draft import PlanDraft, pod_name, secret_name
 from sim.servers.traefik.entry_points import HTTP_PORT
 from sim.servers.traefik.entry_points import KIND as TRAEFIK
 from sim.topology.model import Resources
@@ -27,7 +27,7 @@ COMMAND = ("pebble", "-config", CONFIGURATION)
 ENVIRONMENT = {"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0", "PEBBLE_AUTHZREUSE": "0"}
 
 
-def plan_acme_server(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_acme_server(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     """None for a topology in which Traefik terminates no TLS."""
     ingress = draft.topology.ingress
     if TRAEFIK not in draft.topology.servers or ingress is None or not ingress.tls_termination:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.documented.topology.plan.monitored import monitoring_server
 from sim.topology.model import Exporter, Resources
 from sim.topology.plan.model import PortSpec, ServerSpec
@@ -12,7 +12,7 @@ HTTP_PORT = 8080
 SMTP_PORT = 1025
 
 
-def plan_alert_sink(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_alert_sink(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     """A test receiver, not in the topology: it replaces the mail server, Slack and the webhook, and records messages.
 
     It also measures containers in place of the kubelet, and serves them as a Kubernetes API to kube-state-metrics. In a
@@ -44,7 +44,7 @@ def plan_alert_sink(draft: Draft) -> tuple[ServerSpec, ...]:
     )
 
 
-def requested_state_metrics(draft: Draft) -> Exporter | None:
+def requested_state_metrics(draft: PlanDraft) -> Exporter | None:
     """The topology's kube-state-metrics, if this stack runs it."""
     documented = draft.topology.monitoring.kube_state_metrics
     return documented if documented and draft.requested(documented.name) else None

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from sim.documented.servers.alert_sink.plan import HTTP_PORT, SINK, SMTP_PORT
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.documented.topology.plan.monitored import http_check, monitoring_server, replica_names
 from sim.support.marked_yaml import dump_yaml
 from sim.topology.model import AlertRoute
@@ -23,7 +23,7 @@ SLACK_TEXT = (
 """What stands below a message's title, which by default is nothing. All alerts of a group have the same rule."""
 
 
-def plan_alertmanagers(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_alertmanagers(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     alertmanager = draft.topology.monitoring.alertmanager
     _declare_differences(draft)
     names = replica_names(alertmanager.name, alertmanager.replicas)
@@ -68,7 +68,7 @@ def plan_alertmanagers(draft: Draft) -> tuple[ServerSpec, ...]:
     )
 
 
-def _declare_differences(draft: Draft) -> None:
+def _declare_differences(draft: PlanDraft) -> None:
     alertmanager = draft.topology.monitoring.alertmanager
     declare = draft.differences_of(alertmanager.name, alertmanager.section)
     declare.departure(
@@ -90,7 +90,7 @@ def format_hours(seconds: float) -> str:
     return f"{seconds / 3600:g}h"
 
 
-def _configuration(draft: Draft) -> str:
+def _configuration(draft: PlanDraft) -> str:
     sink = f"{SINK}.{draft.topology.monitoring.namespace}.svc.{draft.topology.cluster_domain}"
     routes = draft.topology.monitoring.alertmanager.routes
     return dump_yaml(

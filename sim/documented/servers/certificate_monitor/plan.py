@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from sim.documented.servers.traefik import acme
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.documented.topology.plan.monitored import monitoring_server
 from sim.servers.traefik.entry_points import KIND as TRAEFIK
 from sim.topology.model import Resources
@@ -22,7 +22,7 @@ _PROGRAM = "/etc/certificate-monitor/exporter.py"
 _AUTHORITY = "/etc/certificate-monitor/acme-server.pem"
 
 
-def plan_certificate_monitor(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_certificate_monitor(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     """None for a topology without TLS at the ingress, or without a scrape job for it."""
     topology = draft.topology
     traefik, ingress = topology.servers.get(TRAEFIK), topology.ingress

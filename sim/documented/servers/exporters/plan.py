@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from sim.documented.servers.mysql.plan import EXPORTER_SECRET, EXPORTER_USER
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.documented.topology.plan.monitored import http_check, monitoring_server
 from sim.topology.model import Exporter
 from sim.topology.plan.model import FileSpec, PortSpec, ServerKind, ServerSpec
 
 
-def plan_node_exporter(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_node_exporter(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     exporter = draft.topology.monitoring.node_exporter
     draft.differences_of(exporter.name, exporter.section).departure(
         "it sees its container's file systems and network, and does not ask systemd",
@@ -22,7 +22,7 @@ def plan_node_exporter(draft: Draft) -> tuple[ServerSpec, ...]:
     return (_exporter(draft, exporter, "node-exporter", command, ()),)
 
 
-def plan_mysql_exporter(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_mysql_exporter(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     """One exporter scrapes every MySQL server, in its multi-target mode (``/probe?target=``)."""
     exporter = draft.topology.monitoring.mysql_exporter
     draft.differences_of(exporter.name, exporter.section).departure(
@@ -48,7 +48,7 @@ def plan_mysql_exporter(draft: Draft) -> tuple[ServerSpec, ...]:
 
 
 def _exporter(
-    draft: Draft,
+    draft: PlanDraft,
     exporter: Exporter,
     kind: ServerKind,
     command: tuple[str, ...],

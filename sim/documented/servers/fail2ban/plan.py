@@ -7,7 +7,7 @@ from typing import Final
 
 from sim.documented.servers.traefik.access_log import REFUSED, SHARED
 from sim.documented.servers.traefik.plan import FAIL2BAN
-from sim.documented.topology.plan.draft import Draft, pod_name
+from sim.documented.topology.plan.draft import PlanDraft, pod_name
 from sim.servers.traefik.entry_points import HTTP_PORT
 from sim.servers.traefik.entry_points import KIND as TRAEFIK
 from sim.topology.cluster import Ban
@@ -76,7 +76,7 @@ exec python3 {_LAUNCHER}
 """
 
 
-def plan_fail2ban(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_fail2ban(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     topology = draft.topology
     documented, ingress, traefik = topology.servers.get(FAIL2BAN), topology.ingress, topology.servers.get(TRAEFIK)
     if documented is None or ingress is None or traefik is None:

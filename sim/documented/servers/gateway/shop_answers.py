@@ -45,7 +45,7 @@ class Street(msgspec.Struct):
     line1: str
 
 
-class Address(msgspec.Struct):
+class CustomerAddress(msgspec.Struct):
     """An item of a customer's list of addresses."""
 
     address: Street
@@ -85,7 +85,7 @@ class Expected(Generic[Answer]):
 
 PRODUCTS = Expected(Page[Product], '{"items": [{"sku": …, "name": …}, …]}')
 SLUGS = Expected(Page[Slug], '{"items": [{"slug": …}, …]}')
-ADDRESSES = Expected(Page[Address], '{"items": [{"address": {"line1": …}}, …]}')
+ADDRESSES = Expected(Page[CustomerAddress], '{"items": [{"address": {"line1": …}}, …]}')
 ILLUSTRATED = Expected(Illustrated, '{"images": […], …}')
 STOCKED = Expected(Stocked, '{"movements": […], …}')
 SIGNED_IN = Expected(SignedIn, '{"access_token": …}')

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.documented.topology.plan.monitored import http_check, monitoring_server
 from sim.support.marked_yaml import dump_yaml
 from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
@@ -16,7 +16,7 @@ _CONFIG: Final = "/etc/jaeger/config.yaml"
 _MOST_TRACES: Final = 20_000
 
 
-def plan_jaeger(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_jaeger(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     """None for a topology without it."""
     documented = draft.topology.servers.get(KIND)
     if documented is None:
@@ -49,7 +49,7 @@ def plan_jaeger(draft: Draft) -> tuple[ServerSpec, ...]:
     return (server,)
 
 
-def otlp_endpoint(draft: Draft) -> str:
+def otlp_endpoint(draft: PlanDraft) -> str:
     """Where this stack's services send their spans; empty where nothing receives them."""
     documented = draft.topology.servers.get(KIND)
     if documented is None or not draft.runs(documented.name):

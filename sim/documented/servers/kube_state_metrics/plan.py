@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import Final
 
 from sim.documented.servers.alert_sink.plan import HTTP_PORT, SINK
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.documented.topology.plan.monitored import monitoring_server
 from sim.topology.plan.model import PortSpec, ServerSpec
 
 KIND: Final = "kube-state-metrics"
 
 
-def plan_kube_state_metrics(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_kube_state_metrics(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     """None for a topology without it."""
     monitoring = draft.topology.monitoring
     documented = monitoring.kube_state_metrics

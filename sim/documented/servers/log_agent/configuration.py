@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.servers.protocols.log_protocol import LEVEL_PATTERNS, LEVELS, START_NOTICES, TRACE_PATTERNS
 from sim.topology.model import Cache
 
@@ -38,7 +38,7 @@ _ADD: Final = (
 )
 
 
-def configuration(draft: Draft, cache: Cache, password_secret: str, most_bytes: int) -> str:
+def configuration(draft: PlanDraft, cache: Cache, password_secret: str, most_bytes: int) -> str:
     """``most_bytes`` is the size of one app's stream."""
     host = draft.names(cache.name, draft.environment.namespace)[-1]
     levels = "\n".join(f"  subst('^(?:{words})$', '{level}', value('level'));" for level, words in LEVELS.items())

@@ -6,7 +6,7 @@ from typing import Final
 
 from sim.documented.servers.log_agent.configuration import LOGS, STATE, configuration
 from sim.documented.servers.redis.plan import PASSWORD_SECRET
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.documented.topology.plan.monitored import http_check, monitoring_server
 from sim.topology.names import server_names
 from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
@@ -19,7 +19,7 @@ _SHARE: Final = 0.25
 _UNLIMITED_CACHE_BYTES: Final = 256 * 2**20
 
 
-def plan_log_agent(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_log_agent(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     """Empty when the topology has no log agent or no Redis."""
     documented, cache = draft.topology.servers.get(KIND), draft.topology.cache
     if documented is None or cache is None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from sim.errors import Refused
-from sim.servers.answers import YES, Answer
+from sim.servers.answers import YES, AccessAnswer
 from sim.servers.endpoint import Endpoint, Exec, LocalSocket
 from sim.servers.mysql.admin import quoted_account, quoted_identifier, quoted_text
 from sim.servers.mysql.driver import SocketAdmin, connect, fetch
@@ -30,19 +30,21 @@ class MySqlAccess:
         self._endpoint = endpoint
         self._admin = SocketAdmin(name, root_password, execute, local_socket)
 
-    def attempts(self, user: str, password: str, schema: str, attempts: Sequence[SqlAttempt]) -> tuple[Answer, ...]:
+    def attempts(
+        self, user: str, password: str, schema: str, attempts: Sequence[SqlAttempt]
+    ) -> tuple[AccessAnswer, ...]:
         try:
             connection = connect(self.name, self._endpoint(), user, password, None)
         except Refused as refusal:
-            return (Answer(accepted=False, code=refusal.code, message=refusal.evidence),)
-        answers: list[Answer] = []
+            return (AccessAnswer(accepted=False, code=refusal.code, message=refusal.evidence),)
+        answers: list[AccessAnswer] = []
         try:
             for attempt in attempts:
                 try:
                     fetch(self.name, connection, attempt.statement.replace("{schema}", schema))
                     answers.append(YES)
                 except Refused as refusal:
-                    answers.append(Answer(accepted=False, code=refusal.code, message=refusal.evidence))
+                    answers.append(AccessAnswer(accepted=False, code=refusal.code, message=refusal.evidence))
         finally:
             connection.close()
         return tuple(answers)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.documented.topology.plan.draft import Differences, Draft, pod_name, secret_name
+from sim.documented.topology.plan.draft import Differences, PlanDraft, pod_name, secret_name
 from sim.servers.mysql.startup import DATA_PATH, RIG_FLAGS, documented_flags, server_flags
 from sim.topology.model import Database, DatabaseServer, EnvironmentName, Topology
 from sim.topology.names import keeps_binary_log
@@ -40,14 +40,14 @@ def arguments_in(topology: Topology, environment: EnvironmentName) -> tuple[str,
     return tuple(arg for arg in args if arg not in NO_BINARY_LOG)
 
 
-def plan_mysql(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_mysql(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     declare = draft.differences_of("mysql", draft.topology.database_server.section)
     _declare_settings(draft, declare)
     _declare_accounts(declare)
     return tuple(_server(draft, service) for service in draft.topology.databases)
 
 
-def _declare_settings(draft: Draft, declare: Differences) -> None:
+def _declare_settings(draft: PlanDraft, declare: Differences) -> None:
     image = draft.images["mysql"]
     shape = draft.topology.database_server
     _, dropped = documented_flags(image, shape.args)
@@ -110,11 +110,11 @@ def _declare_accounts(declare: Differences) -> None:
     )
 
 
-def _lock_tracking(draft: Draft) -> tuple[str, ...]:
+def _lock_tracking(draft: PlanDraft) -> tuple[str, ...]:
     return _LOCK_TRACKING if draft.backing and draft.images["mysql"].software == "mysql" else ()
 
 
-def _server(draft: Draft, service: str) -> ServerSpec:
+def _server(draft: PlanDraft, service: str) -> ServerSpec:
     topology = draft.topology
     database, shape = topology.databases[service], topology.database_server
     image = draft.images["mysql"]

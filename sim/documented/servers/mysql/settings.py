@@ -60,8 +60,8 @@ class MySqlSettings:
         questions = ["SELECT 'begin'", "SET SESSION print_identified_with_as_hex = ON"]
         for user, host in accounts:
             account = quoted_account(user, host)
-            told = quoted_text(f"account {user}@{host}")
-            questions += [f"SELECT 'account', {told}", f"SHOW CREATE USER {account}", f"SHOW GRANTS FOR {account}"]
+            label = quoted_text(f"account {user}@{host}")
+            questions += [f"SELECT 'account', {label}", f"SHOW CREATE USER {account}", f"SHOW GRANTS FOR {account}"]
         found: dict[str, list[str]] = {}
         for row in self.admin.rows(";\n".join(questions)):
             if row[0] == "account":

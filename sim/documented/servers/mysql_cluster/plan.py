@@ -13,7 +13,7 @@ from typing import Final
 from sim.documented.servers.mysql.plan import INIT_FILE, NO_BINARY_LOG, schema_sql
 from sim.documented.servers.mysql_cluster import configuration, router
 from sim.documented.servers.mysql_cluster.configuration import ACCOUNT_SECRET, MEMBER, REPLICA
-from sim.documented.topology.plan.draft import Draft, pod_name, secret_name
+from sim.documented.topology.plan.draft import PlanDraft, pod_name, secret_name
 from sim.errors import RigError
 from sim.servers.mysql.startup import DATA_PATH, server_flags
 from sim.support.quantities import format_memory
@@ -34,7 +34,7 @@ _LEAST_MEMORY_BYTES: Final = 768 * 2**20
 _ROUTER_LIMITS: Final = Limits(128 * 2**20, 0.5)
 
 
-def plan_nodes(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_nodes(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     """The group's members, then the read replicas; none for a topology that does not plan the cluster."""
     cluster = draft.topology.database_server.cluster
     if cluster is None or not draft.topology.databases:
@@ -59,14 +59,14 @@ def plan_nodes(draft: Draft) -> tuple[ServerSpec, ...]:
     return tuple(nodes)
 
 
-def plan_router(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_router(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     shape = draft.topology.database_server
     if shape.cluster is None or not draft.topology.databases:
         return ()
     roles, name = _roles(shape.cluster), ROUTER
     seeds = [f"{draft.names(node, APP)[-1]}:{shape.port}" for node, role in roles.items() if role == MEMBER]
-    told = "sim writes the metadata that the router reads"
-    draft.add_deviation(name, told, "MySQL Shell, which usually does, is not in the image", shape.section)
+    deviation = "sim writes the metadata that the router reads"
+    draft.add_deviation(name, deviation, "MySQL Shell, which usually does, is not in the image", shape.section)
     server = ServerSpec(
         name=name,
         kind=ROUTER_KIND,
@@ -96,7 +96,7 @@ def _roles(cluster: DatabaseCluster) -> Mapping[str, str]:
     return members | {f"{APP}-replica-{number}": REPLICA for number in range(cluster.read_replicas)}
 
 
-def _node(draft: Draft, name: str, role: str, address: str, flags: tuple[str, ...]) -> ServerSpec:
+def _node(draft: PlanDraft, name: str, role: str, address: str, flags: tuple[str, ...]) -> ServerSpec:
     shape, image = draft.topology.database_server, draft.images["mysql"]
     requests, limits = _limits(draft)
     args = tuple(arg for arg in shape.args if arg not in NO_BINARY_LOG)
@@ -128,7 +128,7 @@ def _node(draft: Draft, name: str, role: str, address: str, flags: tuple[str, ..
     )
 
 
-def _facts(draft: Draft) -> Mapping[str, str]:
+def _facts(draft: PlanDraft) -> Mapping[str, str]:
     """Probes, ledgers and shells use the first database."""
     database = next(iter(draft.topology.databases.values()))
     return {
@@ -140,7 +140,7 @@ def _facts(draft: Draft) -> Mapping[str, str]:
     }
 
 
-def _accounts(draft: Draft) -> Mapping[str, str]:
+def _accounts(draft: PlanDraft) -> Mapping[str, str]:
     """The ``schemas``, and the account of each."""
     databases = draft.topology.databases.values()
     return {
@@ -150,14 +150,14 @@ def _accounts(draft: Draft) -> Mapping[str, str]:
     }
 
 
-def _limits(draft: Draft) -> tuple[Limits, Limits]:
+def _limits(draft: PlanDraft) -> tuple[Limits, Limits]:
     requests, limits = draft.limits(draft.topology.database_server.resources)
     if limits.memory_bytes is not None:
         limits = replace(limits, memory_bytes=max(limits.memory_bytes, _LEAST_MEMORY_BYTES))
     return requests, limits
 
 
-def _add_deviations(draft: Draft) -> None:
+def _add_deviations(draft: PlanDraft) -> None:
     shape = draft.topology.database_server
     found = {
         f"it runs in the namespace {APP}, without network policies": "the document has no rule for its traffic",
@@ -166,8 +166,8 @@ def _add_deviations(draft: Draft) -> None:
         found[f"{flag} is not passed"] = "replication needs the binary log"
     documented_bytes = draft.limits(shape.resources)[1].memory_bytes
     if documented_bytes is not None and documented_bytes < _LEAST_MEMORY_BYTES:
-        told = f"a node may use {format_memory(_LEAST_MEMORY_BYTES)}, not {format_memory(documented_bytes)}"
-        found[told] = "group replication and the performance schema, which the router reads, need more memory"
+        deviation = f"a node may use {format_memory(_LEAST_MEMORY_BYTES)}, not {format_memory(documented_bytes)}"
+        found[deviation] = "group replication and the performance schema, which the router reads, need more memory"
     if not draft.persistent:
         found["each node has a persistent volume"] = "a node must keep its data and its UUID when its image changes"
     for what, reason in found.items():

@@ -13,9 +13,9 @@ from sim.policies.objects import (
     NetworkPolicy,
     Operator,
     Peer,
+    PolicyRule,
     PortRule,
     Requirement,
-    Rule,
 )
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import main_namespace
@@ -35,7 +35,7 @@ def router_policies(
         main_namespace(topology, environment),
         LabelSelector((), (Requirement(APP, Operator.IN, users),)),
         (Direction.EGRESS,),
-        egress=(Rule((router,), (PortRule(port=WRITE_PORT),)),),
+        egress=(PolicyRule((router,), (PortRule(port=WRITE_PORT),)),),
         added="the document plans an InnoDB cluster, but no policy that lets the services connect",
         source=f"section {topology.database_server.section}",
     )

@@ -14,7 +14,7 @@ from urllib.parse import quote
 
 from sim.documented.servers.object_store.access_keys import AccessKeys
 from sim.errors import Refused
-from sim.servers.answers import Answer
+from sim.servers.answers import AccessAnswer
 from sim.servers.endpoint import Endpoint
 from sim.servers.object_store.client import S3Server
 from sim.servers.object_store.permission_probes import S3Key, StoreAttempt
@@ -32,7 +32,7 @@ class S3Access:
         self._owner = owner
         self._keys = keys
 
-    def attempt(self, key: S3Key | None, attempt: StoreAttempt, bucket: str, name: str) -> Answer:
+    def attempt(self, key: S3Key | None, attempt: StoreAttempt, bucket: str, name: str) -> AccessAnswer:
         path = f"/{bucket}/{quote(name)}" if attempt.object else f"/{bucket}"
         query = "&".join(part if "=" in part else f"{part}=" for part in sorted(attempt.query.split("&"))) or ""
         url = f"http://{self._endpoint()}{path}" + (f"?{query}" if attempt.query else "")
@@ -45,7 +45,7 @@ class S3Access:
         url = f"http://{self._endpoint()}/{bucket}/{quote(name)}"
         return signed_url(method, url, (key.access, key.secret), signed_at, lifetime_s)
 
-    def follow(self, method: str, url: str, body: bytes = b"") -> Answer:
+    def follow(self, method: str, url: str, body: bytes = b"") -> AccessAnswer:
         return _answer(http_request(method, url, body=body or None))
 
     def policy(self, bucket: str) -> Mapping[str, Any]:
@@ -76,6 +76,6 @@ class S3Access:
         self._keys.remove_key(access_key)
 
 
-def _answer(answer: HttpAnswer) -> Answer:
+def _answer(answer: HttpAnswer) -> AccessAnswer:
     accepted = 200 <= answer.status < 300
-    return Answer(accepted, str(answer.status), "" if accepted else s3_error_code(answer.body))
+    return AccessAnswer(accepted, str(answer.status), "" if accepted else s3_error_code(answer.body))

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from sim.documented.topology.plan.access import bucket_users
-from sim.documented.topology.plan.draft import Differences, Draft
+from sim.documented.topology.plan.draft import Differences, PlanDraft
 
 
-def declare_differences(draft: Draft) -> None:
+def declare_differences(draft: PlanDraft) -> None:
     store = draft.topology.object_store
     image = draft.images["object-store"]
     declare = draft.differences_of(store.name, store.section)
@@ -34,7 +34,7 @@ def declare_differences(draft: Draft) -> None:
         _declare_buckets(draft, declare)
 
 
-def _declare_buckets(draft: Draft, declare: Differences) -> None:
+def _declare_buckets(draft: PlanDraft, declare: Differences) -> None:
     buckets = draft.topology.object_store.buckets
     allowed = {"public-read": "s3:GetObject", "private": ""}
     settings = [f"anonymous {bucket.name}={allowed[bucket.policy]}" for bucket in buckets]

@@ -8,7 +8,7 @@ from typing import Any
 
 from sim.documented.servers.object_store.differences import declare_differences
 from sim.documented.topology.plan.access import bucket_users
-from sim.documented.topology.plan.draft import Draft, open_port_check, pod_name, secret_name
+from sim.documented.topology.plan.draft import PlanDraft, open_port_check, pod_name, secret_name
 from sim.servers.object_store.policies import own_bucket
 from sim.servers.object_store.store import DATA_PATH
 from sim.topology.model import Topology
@@ -25,7 +25,7 @@ _HEAP_SHARE = 0.8
 _BUCKET_ACTIONS = ("Read", "Write", "List", "Tagging")
 
 
-def plan_object_store(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_object_store(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     store = draft.topology.object_store
     image = draft.images["object-store"]
     requests, limits = draft.limits(store.resources)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from sim.documented.servers.object_store.plan import credential_facts, minio_environment
-from sim.documented.topology.plan.draft import Draft, open_port_check
+from sim.documented.topology.plan.draft import PlanDraft, open_port_check
 from sim.servers.object_store.store import DATA_PATH
 from sim.topology.model import ObjectStore
 from sim.topology.plan.model import PortSpec, ServerSpec
@@ -37,7 +37,7 @@ def parity_of(store: ObjectStore) -> int:
     return min(store.planned_replicas // 2, _MOST_PARITY)
 
 
-def plan_object_store_cluster(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_object_store_cluster(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     """None for a topology that plans no such cluster."""
     store = draft.topology.object_store
     app = cluster_name(store)
@@ -57,7 +57,7 @@ def plan_object_store_cluster(draft: Draft) -> tuple[ServerSpec, ...]:
     return tuple(_node(draft, app, name) for name in node_names(store))
 
 
-def _node(draft: Draft, app: str, name: str) -> ServerSpec:
+def _node(draft: PlanDraft, app: str, name: str) -> ServerSpec:
     store = draft.topology.object_store
     requests, limits = draft.limits(store.resources)
     headless = draft.names(f"{app}-nodes", store.namespace)[-1]

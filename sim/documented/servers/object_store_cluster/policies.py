@@ -13,9 +13,9 @@ from sim.policies.objects import (
     NetworkPolicy,
     Operator,
     Peer,
+    PolicyRule,
     PortRule,
     Requirement,
-    Rule,
 )
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import main_namespace
@@ -35,7 +35,7 @@ def store_cluster_policies(
     namespace = main_namespace(topology, environment)
 
     def policy(direction: Direction, where: str, subject: LabelSelector, *peers: Peer) -> NetworkPolicy:
-        rules = (Rule(peers, (PortRule(port=store.api_port),)),)
+        rules = (PolicyRule(peers, (PortRule(port=store.api_port),)),)
         return NetworkPolicy(
             f"{_NAME}-{direction}",
             where,

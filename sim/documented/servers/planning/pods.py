@@ -10,7 +10,7 @@ from sim.documented.servers.object_store.plan import metrics_endpoint
 from sim.documented.servers.planning.differences import stack_differences
 from sim.documented.topology.plan.access import COORDINATOR, has_coordinator
 from sim.documented.topology.plan.backing import backing_servers, replaces_coordinator, services_named
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.documented.topology.plan.order import start_order, with_dependencies
 from sim.documented.topology.plan.policies import documented_policies
 from sim.errors import BadInput
@@ -47,7 +47,7 @@ def build_plan(
     for a name that is not in the topology.
     """
     declares_queues = backing and not replaces_coordinator(topology, only)
-    draft = Draft(
+    draft = PlanDraft(
         topology, environment, images, subnet, environment_limits, None, declares_queues, backing, source_address
     )
     servers = _servers(draft)
@@ -60,7 +60,7 @@ def build_plan(
         chosen |= _chosen(topology, servers, also, None)
     if chosen != _default_servers(servers):
         # Plan again, now knowing which servers will run, so that monitoring is configured only for those.
-        draft = Draft(
+        draft = PlanDraft(
             topology, environment, images, subnet, environment_limits, chosen, declares_queues, backing, source_address
         )
         servers = _servers(draft)
@@ -93,10 +93,10 @@ def server_kinds(
     topology: Topology, environment: EnvironmentName, images: Mapping[str, ResolvedImage], subnet: str
 ) -> set[ServerKind]:
     """The kinds of which this environment has a server, also those that run on request only."""
-    return {server.kind for server in _servers(Draft(topology, environment, images, subnet))}
+    return {server.kind for server in _servers(PlanDraft(topology, environment, images, subnet))}
 
 
-def _servers(draft: Draft) -> tuple[ServerSpec, ...]:
+def _servers(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     planned = tuple(server for kind in KINDS.values() for server in kind.plan(draft))
     for kind, documented in draft.topology.servers.items():
         if documented.name not in {server.name for server in planned if server.kind == kind}:

@@ -10,7 +10,7 @@ from sim.documented.servers.certificate_monitor.plan import MONITOR
 from sim.documented.servers.object_store.plan import metrics_endpoint
 from sim.documented.servers.rabbitmq.plan import node_names
 from sim.documented.servers.service.plan import ServicePod, service_pods
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.documented.topology.plan.monitored import http_check, monitoring_server, replica_names
 from sim.servers.traefik.entry_points import KIND as TRAEFIK
 from sim.support.marked_yaml import dump_yaml
@@ -19,7 +19,7 @@ from sim.topology.model import AlertRule, ScrapeJob
 from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
 
 
-def plan_prometheuses(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_prometheuses(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     prometheus = draft.topology.monitoring.prometheus
     _declare_differences(draft)
     files = (
@@ -53,7 +53,7 @@ def plan_prometheuses(draft: Draft) -> tuple[ServerSpec, ...]:
     )
 
 
-def _declare_differences(draft: Draft) -> None:
+def _declare_differences(draft: PlanDraft) -> None:
     prometheus = draft.topology.monitoring.prometheus
     declare = draft.differences_of(prometheus.name, prometheus.section)
     declare.departure(
@@ -94,7 +94,7 @@ def alert_rules(rules: tuple[AlertRule, ...]) -> str:
     )
 
 
-def prometheus_configuration(draft: Draft) -> str:
+def prometheus_configuration(draft: PlanDraft) -> str:
     monitoring = draft.topology.monitoring
     alertmanager = monitoring.alertmanager
     jobs = [_scrape_config(draft, job) for job in monitoring.prometheus.scrape_jobs]
@@ -113,7 +113,7 @@ def prometheus_configuration(draft: Draft) -> str:
     )
 
 
-def _scrape_config(draft: Draft, job: ScrapeJob) -> dict[str, Any] | None:
+def _scrape_config(draft: PlanDraft, job: ScrapeJob) -> dict[str, Any] | None:
     """None for a job whose targets this stack does not run: an empty job would look like monitoring coverage."""
     topology, monitoring = draft.topology, draft.topology.monitoring
     domain = topology.cluster_domain

@@ -8,7 +8,7 @@ from typing import Any
 from urllib.parse import quote
 
 from sim.errors import Refused, RigError, Unreachable
-from sim.servers.answers import YES, Answer
+from sim.servers.answers import YES, AccessAnswer
 from sim.servers.endpoint import EndpointLookup
 from sim.servers.rabbitmq.messaging.amqp import AmqpLink, AmqpLogin, dial
 from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
@@ -30,9 +30,11 @@ class RabbitAccess:
         self._endpoint = endpoint
         self._administrator = administrator
 
-    def attempts(self, user: str, password: str, vhost: str, wanted: Sequence[BrokerAttempt]) -> tuple[Answer, ...]:
+    def attempts(
+        self, user: str, password: str, vhost: str, wanted: Sequence[BrokerAttempt]
+    ) -> tuple[AccessAnswer, ...]:
         login = AmqpLogin(user, password, vhost)
-        answers: list[Answer] = []
+        answers: list[AccessAnswer] = []
         link: AmqpLink | None = None
         deletable = self._deletable(user, vhost) if any(each.action == "delete-queue" for each in wanted) else None
         try:
@@ -55,9 +57,9 @@ class RabbitAccess:
         answer = self._http("GET", f"permissions/{quote(vhost, safe='')}/{quote(user, safe='')}", self._administrator)
         return Patterns(answer.json()["configure"], "", "") if answer.status == 200 else None
 
-    def management(self, user: str, password: str, path: str) -> Answer:
+    def management(self, user: str, password: str, path: str) -> AccessAnswer:
         answer = self._http("GET", path, (user, password))
-        return Answer(200 <= answer.status < 300, str(answer.status), answer.text[:120])
+        return AccessAnswer(200 <= answer.status < 300, str(answer.status), answer.text[:120])
 
     def make_user(self, user: str, password: str, tags: tuple[str, ...] = ()) -> None:
         self._put(f"users/{quote(user, safe='')}", {"password": password, "tags": ",".join(tags)})
@@ -131,7 +133,7 @@ def _would_delete(attempt: BrokerAttempt, patterns: Patterns | None) -> bool:
         return True
 
 
-def _tried(link: AmqpLink, attempt: BrokerAttempt, *, is_risky: bool) -> Answer:
+def _tried(link: AmqpLink, attempt: BrokerAttempt, *, is_risky: bool) -> AccessAnswer:
     def declare_wrongly(channel: Any, done: Callable[[Any], None]) -> None:
         channel.queue_declare(attempt.resource, durable=True, arguments={"x-message-ttl": _INVALID}, callback=done)
 
@@ -171,5 +173,5 @@ def _ignore(*_: Any) -> None:
     """There are no deliveries."""
 
 
-def _no(refusal: Refused) -> Answer:
-    return Answer(accepted=False, code=refusal.code, message=refusal.evidence)
+def _no(refusal: Refused) -> AccessAnswer:
+    return AccessAnswer(accepted=False, code=refusal.code, message=refusal.evidence)

@@ -10,7 +10,7 @@ from sim.clock import Clock
 from sim.documented.servers.rabbitmq.settings import RabbitSettings
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.endpoint import EndpointLookup, Exec
-from sim.servers.protocol import Answer
+from sim.servers.protocol import AccessAnswer
 from sim.servers.protocols.messaging_protocol import ConsumerMode, RaftLog, Tuning
 from sim.servers.rabbitmq import contents
 from sim.servers.rabbitmq.administration import holders
@@ -61,13 +61,13 @@ class RabbitCluster:
         self._quorum_queues = QuorumQueues(nodes, self._management, execute)
         self._environments: dict[str, Mapping[str, Any]] = {}
 
-    def handshake(self, node: str, user: str, password: str, vhost: str) -> Answer:
+    def handshake(self, node: str, user: str, password: str, vhost: str) -> AccessAnswer:
         """Log in and open ``vhost``; code ``403`` means that the login was refused, ``530`` the virtual host."""
         try:
             self._dial(node, _DIAL_TIMEOUT_S, AmqpLogin(user, password, vhost)).close()
         except Refused as refusal:
-            return Answer(accepted=False, code=refusal.code, message=refusal.evidence)
-        return Answer(accepted=True, code="0")
+            return AccessAnswer(accepted=False, code=refusal.code, message=refusal.evidence)
+        return AccessAnswer(accepted=True, code="0")
 
     def tuning(self, node: str) -> Tuning:
         link = self._dial(node, _DIAL_TIMEOUT_S)

@@ -6,11 +6,11 @@ A setting has one name in ``rabbitmq.conf``, and often another in the running no
 from __future__ import annotations
 
 from sim.documented.topology.plan.access import broker_users
-from sim.documented.topology.plan.draft import Differences, Draft
+from sim.documented.topology.plan.draft import Differences, PlanDraft
 from sim.servers.rabbitmq.cluster_operator import TOTAL_MEMORY
 
 
-def declare_differences(draft: Draft, *, administrator: str, probe_user: str) -> None:
+def declare_differences(draft: PlanDraft, *, administrator: str, probe_user: str) -> None:
     broker = draft.topology.broker
     declare = draft.differences_of(broker.name, broker.section)
     _declare_settings(declare)

@@ -12,7 +12,7 @@ from sim.documented.servers.rabbitmq.declared_queues import declared_queues
 from sim.documented.servers.rabbitmq.differences import declare_differences
 from sim.documented.servers.rabbitmq.documented_policies import broker_policies
 from sim.documented.topology.plan.access import broker_users, unclaimed_exchange, unclaimed_queue
-from sim.documented.topology.plan.draft import Draft, open_port_check, secret_name
+from sim.documented.topology.plan.draft import PlanDraft, open_port_check, secret_name
 from sim.errors import BadInput
 from sim.servers.rabbitmq.cluster_operator import ERLANG_FLAGS, OPERATOR_GRACE_S
 from sim.topology.model import Broker
@@ -43,7 +43,7 @@ _SHORT_PATTERNS_SINCE = (4, 2, 8)
 _LONGEST_PATTERN = 1024
 
 
-def node_names(draft: Draft) -> tuple[str, ...]:
+def node_names(draft: PlanDraft) -> tuple[str, ...]:
     broker = draft.topology.broker
     return tuple(f"{broker.name}-server-{i}" for i in range(broker.replicas))
 
@@ -54,23 +54,23 @@ def imported_queues(node: ServerSpec) -> tuple[str, ...]:
     return tuple(queue["name"] for queue in json.loads(definitions)["queues"])
 
 
-def plan_rabbitmq(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_rabbitmq(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     names = node_names(draft)
     declare_differences(draft, administrator=ADMIN_USER, probe_user=APPLICATION_USER)
     return tuple(_node(draft, name, names) for name in names)
 
 
-def _node_name(draft: Draft, name: str) -> str:
+def _node_name(draft: PlanDraft, name: str) -> str:
     broker = draft.topology.broker
     return f"{name}.{broker.name}-nodes.{broker.namespace}"
 
 
-def node_host(draft: Draft, name: str) -> str:
+def node_host(draft: PlanDraft, name: str) -> str:
     """A node's fully qualified name on the pod network."""
     return f"{_node_name(draft, name)}.svc.{draft.topology.cluster_domain}"
 
 
-def _node(draft: Draft, name: str, names: tuple[str, ...]) -> ServerSpec:
+def _node(draft: PlanDraft, name: str, names: tuple[str, ...]) -> ServerSpec:
     broker = draft.topology.broker
     requests, limits = draft.limits(broker.resources)
     nodes = f"{broker.name}-nodes"
@@ -135,7 +135,7 @@ def _node(draft: Draft, name: str, names: tuple[str, ...]) -> ServerSpec:
     )
 
 
-def _has_old_boot(draft: Draft) -> bool:
+def _has_old_boot(draft: PlanDraft) -> bool:
     return draft.images["rabbitmq"].version_tuple < _NEW_BOOT_SINCE
 
 
@@ -148,7 +148,7 @@ def _moved(ports: Mapping[str, tuple[int, int]]) -> dict[str, str]:
     return {name: str(port) for name, (port, usual) in ports.items() if port != usual}
 
 
-def _configuration(draft: Draft, names: tuple[str, ...], limit_bytes: int | None) -> str:
+def _configuration(draft: PlanDraft, names: tuple[str, ...], limit_bytes: int | None) -> str:
     broker = draft.topology.broker
     values = {
         **broker.config,
@@ -184,7 +184,7 @@ def _configuration(draft: Draft, names: tuple[str, ...], limit_bytes: int | None
     return "".join(f"{key} = {value}\n" for key, value in values.items())
 
 
-def _definitions(draft: Draft) -> str:
+def _definitions(draft: PlanDraft) -> str:
     """The definitions that every node imports at boot.
 
     The services' queues are included only when the topology lacks the service that declares them.
@@ -240,7 +240,7 @@ def _definitions(draft: Draft) -> str:
     return json.dumps(definitions, indent=1) + "\n"
 
 
-def _refuse_long_patterns(draft: Draft, definitions: Mapping[str, Any]) -> None:
+def _refuse_long_patterns(draft: PlanDraft, definitions: Mapping[str, Any]) -> None:
     """Raise BadInput for a pattern over RabbitMQ's length limit.
 
     RabbitMQ would only log a warning, start, and skip all definitions after that pattern.

@@ -7,7 +7,7 @@ from typing import Any, cast
 
 from sim.documented.servers.redis.command_table import keyless
 from sim.errors import Refused, RigError
-from sim.servers.answers import YES, Answer
+from sim.servers.answers import YES, AccessAnswer
 from sim.servers.endpoint import Endpoint
 from sim.servers.redis.client import client_of, map_driver_errors
 from sim.servers.redis.permission_probes import CacheAcl
@@ -27,8 +27,8 @@ class RedisAccess:
 
     def attempts(
         self, user: str | None, password: str | None, commands: Sequence[tuple[str, ...]]
-    ) -> tuple[Answer, ...]:
-        answers: list[Answer] = []
+    ) -> tuple[AccessAnswer, ...]:
+        answers: list[AccessAnswer] = []
         with client_of(self._endpoint(), password, user) as client:
             for command in commands:
                 try:
@@ -36,7 +36,9 @@ class RedisAccess:
                         client.execute_command(*command)
                     answers.append(YES)
                 except Refused as refusal:
-                    answers.append(Answer(accepted=False, code=_code_for(command, refusal), message=refusal.evidence))
+                    answers.append(
+                        AccessAnswer(accepted=False, code=_code_for(command, refusal), message=refusal.evidence)
+                    )
                     if refusal.code == "WRONGPASS":
                         return tuple(answers)
         return tuple(answers)
@@ -74,9 +76,9 @@ class RedisAccess:
         raise Refused(f"{self.name} has no user {user}.", "NOUSER")
 
     def _user(self, name: str) -> CacheAcl:
-        told = self.administer("ACL", "GETUSER", name)
+        reply = self.administer("ACL", "GETUSER", name)
         # RESP 2 returns a flat list of names and values; the client converts the replies it knows to a dictionary.
-        fields = told if isinstance(told, dict) else dict(zip(told[::2], told[1::2], strict=True))
+        fields = reply if isinstance(reply, dict) else dict(zip(reply[::2], reply[1::2], strict=True))
         keys, channels = _words(fields.get("keys", "")), _words(fields.get("channels", ""))
         return CacheAcl(
             flags=frozenset(_words(fields["flags"])) - {"allkeys", "allchannels", "allcommands"},

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from sim.documented.servers.redis.arguments import PASSWORD, Arguments
 from sim.documented.topology.plan.access import cache_users
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.topology.model import Cache
 
 
@@ -12,7 +12,7 @@ def adds_append_only_file(cache: Cache) -> bool:
     return Arguments.of(cache.args).value("appendonly") is None
 
 
-def declare_differences(draft: Draft, cache: Cache) -> None:
+def declare_differences(draft: PlanDraft, cache: Cache) -> None:
     declare = draft.differences_of(cache.name, cache.section)
     arguments = Arguments.of(cache.args)
     if adds_append_only_file(cache):

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from sim.documented.servers.redis.arguments import Arguments
 from sim.documented.servers.redis.differences import declare_differences
 from sim.documented.topology.plan.access import cache_commands, cache_users
-from sim.documented.topology.plan.draft import Draft, pod_name, secret_name
+from sim.documented.topology.plan.draft import PlanDraft, pod_name, secret_name
 from sim.topology.model import Cache, Topology
 from sim.topology.plan.model import FileSpec, Healthcheck, PortSpec, ServerSpec
 from sim.topology.plan.pod_labels import CACHE, own_labels
@@ -17,18 +17,18 @@ _CONFIG = "/etc/redis/sim.conf"
 _USUAL_PORT = 6379
 
 
-def plan_redis(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_redis(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     """The one Redis instance, or nothing when the topology has no cache."""
     return (_server(draft, draft.topology.cache),) if draft.topology.cache else ()
 
 
-def _server(draft: Draft, cache: Cache) -> ServerSpec:
+def _server(draft: PlanDraft, cache: Cache) -> ServerSpec:
     declare_differences(draft, cache)
     return redis_server(draft, cache, draft.next_address())
 
 
 def redis_server(
-    draft: Draft, cache: Cache, address: str, *, directives: Sequence[str] = (), more_commands: Sequence[str] = ()
+    draft: PlanDraft, cache: Cache, address: str, *, directives: Sequence[str] = (), more_commands: Sequence[str] = ()
 ) -> ServerSpec:
     """The documented server. A cluster's node has further ``directives``, and allows the services ``more_commands``."""
     namespace = draft.environment.namespace

@@ -47,8 +47,8 @@ class RedisSettings:
     administer: Callable[..., Any]
 
     def read(self) -> Settings:
-        told = self.administer("CONFIG", "GET", "*")
-        pairs = told.items() if isinstance(told, dict) else zip(told[::2], told[1::2], strict=True)
+        reply = self.administer("CONFIG", "GET", "*")
+        pairs = reply.items() if isinstance(reply, dict) else zip(reply[::2], reply[1::2], strict=True)
         found = {f"directive {name}": str(value) for name, value in pairs}
         for line in self.administer("ACL", "LIST"):
             _, name, *rules = _WORD.findall(str(line))
@@ -57,12 +57,12 @@ class RedisSettings:
 
     def _libraries(self) -> dict[str, str]:
         try:
-            told = self.administer("FUNCTION", "LIST", "WITHCODE")
+            reply = self.administer("FUNCTION", "LIST", "WITHCODE")
         except Refused as refusal:
             if refusal.code != "DISABLED":  # as before Redis 7
                 raise
             return {}
-        libraries = (dict(zip(one[::2], one[1::2], strict=True)) for one in told)
+        libraries = (dict(zip(one[::2], one[1::2], strict=True)) for one in reply)
         return {f"library {one['library_name']}": str(one["library_code"]) for one in libraries}
 
     def restore(self, fresh: Settings, names: Collection[str]) -> None:

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Final
 
 from sim.documented.servers.redis.plan import PASSWORD_SECRET, redis_server
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.topology.model import Cache
 from sim.topology.plan.model import PortSpec, ServerSpec
 from sim.topology.plan.pod_labels import CACHE, own_labels
@@ -44,7 +44,7 @@ def bus_port(cache: Cache) -> int:
     return cache.port + _BUS_PORT_OFFSET
 
 
-def plan_redis_cluster(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_redis_cluster(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     """Nothing for a topology without ``cache.plannedMasters``."""
     cache = draft.topology.cache
     if cache is None or not cache.planned_masters:
@@ -66,7 +66,7 @@ def plan_redis_cluster(draft: Draft) -> tuple[ServerSpec, ...]:
     return tuple(replace(_node(draft, cache, name, address), facts=facts) for name, address in addresses.items())
 
 
-def _node(draft: Draft, cache: Cache, name: str, address: str) -> ServerSpec:
+def _node(draft: PlanDraft, cache: Cache, name: str, address: str) -> ServerSpec:
     app = cluster_name(cache)
     directives = (*_SETTINGS, f"cluster-announce-ip {address}", f"masterauth ${{{PASSWORD_SECRET}}}")
     single = redis_server(draft, cache, address, directives=directives, more_commands=_DISCOVERY_COMMANDS)

@@ -6,7 +6,16 @@ from collections.abc import Container
 
 from sim.documented.servers.redis_cluster.plan import bus_port, cluster_name, node_names
 from sim.documented.topology.plan.access import cache_users
-from sim.policies.objects import Direction, LabelSelector, NetworkPolicy, Operator, Peer, PortRule, Requirement, Rule
+from sim.policies.objects import (
+    Direction,
+    LabelSelector,
+    NetworkPolicy,
+    Operator,
+    Peer,
+    PolicyRule,
+    PortRule,
+    Requirement,
+)
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import main_namespace
 from sim.topology.plan.pod_labels import APP
@@ -23,7 +32,7 @@ def cluster_policies(
         return ()
     namespace = main_namespace(topology, environment)
 
-    def policy(name: str, direction: Direction, subject: LabelSelector, rule: Rule) -> NetworkPolicy:
+    def policy(name: str, direction: Direction, subject: LabelSelector, rule: PolicyRule) -> NetworkPolicy:
         return NetworkPolicy(
             f"{name}-{direction}",
             namespace,
@@ -38,8 +47,8 @@ def cluster_policies(
     def allow(name: str, clients: LabelSelector, *numbers: int) -> tuple[NetworkPolicy, ...]:
         ports = tuple(PortRule(port=number) for number in numbers)
         return (
-            policy(name, Direction.EGRESS, clients, Rule((Peer(nodes),), ports)),
-            policy(name, Direction.INGRESS, nodes, Rule((Peer(clients),), ports)),
+            policy(name, Direction.EGRESS, clients, PolicyRule((Peer(nodes),), ports)),
+            policy(name, Direction.INGRESS, nodes, PolicyRule((Peer(clients),), ports)),
         )
 
     nodes = LabelSelector.of({APP: cluster_name(cache)})

@@ -9,7 +9,7 @@ from sim.documented.servers.mysql_cluster import plan as mysql_cluster
 from sim.documented.servers.mysql_cluster.router import WRITE_PORT
 from sim.documented.servers.object_store_cluster import plan as store_cluster
 from sim.documented.servers.redis_cluster import plan as redis_cluster
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.errors import BadInput
 from sim.topology.model import ClusterName, Service
 
@@ -21,7 +21,7 @@ class ClusterUse(NamedTuple):
     variables: Mapping[str, str]
 
 
-def clusters_used(draft: Draft, service: Service) -> Mapping[ClusterName, ClusterUse]:
+def clusters_used(draft: PlanDraft, service: Service) -> Mapping[ClusterName, ClusterUse]:
     """Raises BadInput for a cluster that the topology does not plan."""
     users = {
         "mysql-cluster": service.database,
@@ -32,24 +32,24 @@ def clusters_used(draft: Draft, service: Service) -> Mapping[ClusterName, Cluste
     return {cluster: uses[cluster](draft) for cluster in draft.environment.clusters if users[cluster]}
 
 
-def add_cluster_deviations(draft: Draft) -> None:
+def add_cluster_deviations(draft: PlanDraft) -> None:
     for cluster in draft.environment.clusters:
-        told = f"they use {cluster}; the single servers that it replaces hold none of their data"
-        draft.add_deviation("service", told, f"environments.{draft.environment_name}.clusters", "4")
+        deviation = f"they use {cluster}; the single servers that it replaces hold none of their data"
+        draft.add_deviation("service", deviation, f"environments.{draft.environment_name}.clusters", "4")
     if store_cluster.KIND in draft.environment.clusters:
-        told = "the URLs that clients get for objects name the store's first node, and fail while it is down"
+        deviation = "the URLs that clients get for objects name the store's first node, and fail while it is down"
         reason = "no load balancer runs in front of the nodes"
-        draft.add_deviation(store_cluster.KIND, told, reason, draft.topology.object_store.section)
+        draft.add_deviation(store_cluster.KIND, deviation, reason, draft.topology.object_store.section)
 
 
-def _database(draft: Draft) -> ClusterUse:
+def _database(draft: PlanDraft) -> ClusterUse:
     if draft.topology.database_server.cluster is None:
         raise _not_planned(draft, mysql_cluster.NODE_KIND, "databaseServer.cluster")
     host = draft.names(mysql_cluster.ROUTER, mysql_cluster.APP)[-1]
     return ClusterUse((mysql_cluster.ROUTER,), {"DB_HOST": host, "DB_PORT": str(WRITE_PORT)})
 
 
-def _cache(draft: Draft) -> ClusterUse:
+def _cache(draft: PlanDraft) -> ClusterUse:
     cache = draft.topology.cache
     if cache is None or not (nodes := redis_cluster.node_names(cache)):
         raise _not_planned(draft, redis_cluster.KIND, "cache.plannedMasters")
@@ -57,7 +57,7 @@ def _cache(draft: Draft) -> ClusterUse:
     return ClusterUse(nodes, {"REDIS_HOST": host, "REDIS_CLUSTER_NODES": ",".join(f"{node}.{host}" for node in nodes)})
 
 
-def _bucket(draft: Draft) -> ClusterUse:
+def _bucket(draft: PlanDraft) -> ClusterUse:
     """The cluster's name resolves to all nodes, and a client tries them in turn."""
     store = draft.topology.object_store
     if not (nodes := store_cluster.node_names(store)):
@@ -70,7 +70,7 @@ def _bucket(draft: Draft) -> ClusterUse:
     return ClusterUse(nodes, variables)
 
 
-def _not_planned(draft: Draft, cluster: str, fields: str) -> BadInput:
+def _not_planned(draft: PlanDraft, cluster: str, fields: str) -> BadInput:
     return BadInput(
         f"environments.{draft.environment_name}.clusters names {cluster}, which the topology does not plan.",
         next_step=f"give {fields}, or remove it from the list",

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 from sim.documented.servers.jaeger.plan import otlp_endpoint
 from sim.documented.servers.rabbitmq.plan import node_host, node_names
 from sim.documented.topology.plan.access import broker_secret, bucket_users, cache_users, exchange
-from sim.documented.topology.plan.draft import Draft, secret_name
+from sim.documented.topology.plan.draft import PlanDraft, secret_name
 from sim.services.contract.environment import (
     AUTH_ONLY,
     BROKER_SERVICE_ONLY,
@@ -44,7 +44,7 @@ def admin_secret(topology: Topology) -> str:
     return secret_name(topology.services[AUTH].name, "admin-password")
 
 
-def gateway_environment(draft: Draft) -> Mapping[str, str]:
+def gateway_environment(draft: PlanDraft) -> Mapping[str, str]:
     topology = draft.topology
     gateway = topology.gateway
     values = {
@@ -67,7 +67,7 @@ def gateway_environment(draft: Draft) -> Mapping[str, str]:
 
 
 def with_own_variables(
-    draft: Draft, program: Gateway | Service, contract: Mapping[str, str]
+    draft: PlanDraft, program: Gateway | Service, contract: Mapping[str, str]
 ) -> tuple[dict[str, str], dict[str, str]]:
     """(the variables that sim gives, the container's whole environment), from those of the contract."""
     topology, broker = draft.topology, draft.topology.broker
@@ -99,18 +99,18 @@ def expanded(templates: Mapping[str, str], given: Mapping[str, str]) -> dict[str
     return {name: programs.REFERENCE.sub(value, template) for name, template in templates.items()}
 
 
-def _url(draft: Draft, service: Service) -> str:
+def _url(draft: PlanDraft, service: Service) -> str:
     host = service_fqdn(service.name, draft.environment.namespace, draft.topology.cluster_domain)
     return f"http://{host}:{programs.http_port(draft.topology, service)}"
 
 
-def _proxies(draft: Draft) -> Iterable[str]:
+def _proxies(draft: PlanDraft) -> Iterable[str]:
     """The bridge, from which requests from outside arrive as from an ingress, and the ingress if there is one."""
     addresses = (str(ipaddress.ip_network(draft.subnet)[1]), draft.ingress_address)
     return (f"{address}/32" for address in addresses if address)
 
 
-def service_environment(draft: Draft, key: str, service: Service, *, coordinates: bool) -> Mapping[str, str]:
+def service_environment(draft: PlanDraft, key: str, service: Service, *, coordinates: bool) -> Mapping[str, str]:
     tables = [EVERY_SERVICE, NEIGHBOURS]
     values = {**_every(draft, service), "SERVICES": _services(draft.topology)}
     if service.database:
@@ -135,7 +135,7 @@ def _chosen(values: Mapping[str, str], tables: Iterable[Mapping[str, str]]) -> d
     return {name: values[name] for table in tables for name in table}
 
 
-def _every(draft: Draft, program: Gateway | Service) -> dict[str, str]:
+def _every(draft: PlanDraft, program: Gateway | Service) -> dict[str, str]:
     broker, deployment = draft.topology.broker, program.name
     return {
         "SERVICE_NAME": deployment,
@@ -154,7 +154,7 @@ def _every(draft: Draft, program: Gateway | Service) -> dict[str, str]:
     }
 
 
-def _traces(draft: Draft, owner: Gateway | Service) -> dict[str, str]:
+def _traces(draft: PlanDraft, owner: Gateway | Service) -> dict[str, str]:
     """Empty where this stack collects no traces, or none from this service."""
     endpoint = otlp_endpoint(draft)
     if not (endpoint and owner.tracing):
@@ -167,7 +167,7 @@ def _traces(draft: Draft, owner: Gateway | Service) -> dict[str, str]:
     return _chosen(values, (WITH_TRACES,))
 
 
-def _database(draft: Draft, key: str) -> dict[str, str]:
+def _database(draft: PlanDraft, key: str) -> dict[str, str]:
     database = draft.topology.databases[key]
     return {
         "DB_HOST": service_fqdn(database.deployment, draft.environment.namespace, draft.topology.cluster_domain),
@@ -178,7 +178,7 @@ def _database(draft: Draft, key: str) -> dict[str, str]:
     }
 
 
-def _cache(draft: Draft, service: Service) -> dict[str, str]:
+def _cache(draft: PlanDraft, service: Service) -> dict[str, str]:
     cache = cache_of(draft.topology)
     user = next(user for user in cache_users(draft.topology) if user.name == service.name)
     return {
@@ -190,7 +190,7 @@ def _cache(draft: Draft, service: Service) -> dict[str, str]:
     }
 
 
-def _bucket(draft: Draft, service: Service) -> dict[str, str]:
+def _bucket(draft: PlanDraft, service: Service) -> dict[str, str]:
     topology = draft.topology
     store = topology.object_store
     user = next(user for user in bucket_users(topology) if user.name == service.name)

@@ -18,7 +18,7 @@ from sim.documented.servers.service.environment import (
     with_own_variables,
 )
 from sim.documented.topology.plan.access import COORDINATOR
-from sim.documented.topology.plan.draft import Draft, pod_name
+from sim.documented.topology.plan.draft import PlanDraft, pod_name
 from sim.documented.topology.plan.order import with_dependencies
 from sim.services.catalogue import SERVICE_MODULES
 from sim.services.contract.message import GATEWAY as GATEWAY_NAME
@@ -49,7 +49,7 @@ def given_images(topology: Topology) -> Mapping[str, str]:
     return {owner.name: owner.image or f"{owner.name}:latest" for owner in owners if owner.image or owner.build}
 
 
-def plan_gateway(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_gateway(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     """All replicas share the gateway's Service name."""
     topology, gateway = draft.topology, draft.topology.gateway
     facts = {
@@ -67,7 +67,7 @@ def plan_gateway(draft: Draft) -> tuple[ServerSpec, ...]:
     )
 
 
-def plan_services(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_services(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     """All services: the real image, the service's stand-in, or a generic stand-in, which is reported as a deviation."""
     if not draft.environment_limits:
         draft.add_deviation(
@@ -91,7 +91,7 @@ def plan_services(draft: Draft) -> tuple[ServerSpec, ...]:
     return tuple(planned)
 
 
-def _add_call_deviation(draft: Draft, key: str, service: Service) -> None:
+def _add_call_deviation(draft: PlanDraft, key: str, service: Service) -> None:
     callers = [one.name for name, one in programs.contract_services(draft.topology).items() if key in _asked(name)]
     if callers and not service.keeps_contract:
         what = f"what {', '.join(callers)} ask of it through the broker fails"
@@ -102,11 +102,11 @@ def _asked(key: str) -> set[str]:
     return {route.name.partition(".")[0] for route in ASKS.get(key, ())}
 
 
-def _broker_nodes(draft: Draft, program: Gateway | Service) -> tuple[str, ...]:
+def _broker_nodes(draft: PlanDraft, program: Gateway | Service) -> tuple[str, ...]:
     return node_names(draft) if program.keeps_contract or program.queues or program.exchanges else ()
 
 
-def _service(draft: Draft, key: str, service: Service) -> tuple[ServerSpec, ...]:
+def _service(draft: PlanDraft, key: str, service: Service) -> tuple[ServerSpec, ...]:
     topology = draft.topology
     facts = {"service": key}
     if key == AUTH and service.keeps_contract:
@@ -128,13 +128,13 @@ def _service(draft: Draft, key: str, service: Service) -> tuple[ServerSpec, ...]
     )
 
 
-def _coordinator_pods(draft: Draft) -> tuple[str, ...]:
+def _coordinator_pods(draft: PlanDraft) -> tuple[str, ...]:
     """The first pod of the service that declares everybody's queues."""
     coordinator = programs.contract_services(draft.topology).get(COORDINATOR)
     return pod_names(coordinator.name, draft.environment.replicas)[:1] if coordinator else ()
 
 
-def _called(draft: Draft, key: str, service: Service) -> tuple[str, ...]:
+def _called(draft: PlanDraft, key: str, service: Service) -> tuple[str, ...]:
     """Pods of the services it calls, unless they call it, too. None for the coordinator: the others need it first."""
     services, replicas = draft.topology.services, draft.environment.replicas
     calls = {name: one.depends_on for name, one in services.items()}
@@ -157,7 +157,7 @@ def _used(topology: Topology, service: Service) -> dict[ServerKind, tuple[str, .
 
 
 def _pods(
-    draft: Draft,
+    draft: PlanDraft,
     kind: ServerKind,
     owner: Gateway | Service,
     *,
@@ -238,7 +238,7 @@ class ServicePod(NamedTuple):
     metrics_path: str
 
 
-def service_pods(draft: Draft) -> tuple[ServicePod, ...]:
+def service_pods(draft: PlanDraft) -> tuple[ServicePod, ...]:
     """The metrics endpoints of all running gateway and service pods. Stand-ins all use the same path."""
     owners: tuple[Gateway | Service, ...] = (draft.topology.gateway, *draft.topology.services.values())
     return tuple(
@@ -249,17 +249,17 @@ def service_pods(draft: Draft) -> tuple[ServicePod, ...]:
     )
 
 
-def _metrics_path(draft: Draft, owner: Gateway | Service) -> str:
+def _metrics_path(draft: PlanDraft, owner: Gateway | Service) -> str:
     return owner.metrics_path if owner.name in draft.images else METRICS_PATH
 
 
-def pod_fqdn(draft: Draft, deployment: str, number: int) -> str:
+def pod_fqdn(draft: PlanDraft, deployment: str, number: int) -> str:
     """A pod's own DNS name below its Service's name: Prometheus scrapes each pod, not the Service."""
     namespace, domain = draft.environment.namespace, draft.topology.cluster_domain
     return f"{deployment}-{number}.{deployment}.{namespace}.svc.{domain}"
 
 
-def _limits(draft: Draft, owner: Gateway | Service) -> Limits:
+def _limits(draft: PlanDraft, owner: Gateway | Service) -> Limits:
     """The limits of the environment's overlay (section 4), the only ones documented for services."""
     documented = draft.environment.limits
     memory_bytes = owner.memory_bytes or documented.memory_bytes

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from sim.documented.topology.plan.draft import Draft, secret_name
+from sim.documented.topology.plan.draft import PlanDraft, secret_name
 from sim.servers.traefik.entry_points import PLAIN
 from sim.topology.model import Environment
 from sim.topology.plan.model import FileSpec
@@ -25,7 +25,7 @@ _AUTHORITY_FILE = "/etc/traefik/acme-server.pem"
 STORAGE: Final = "/dev/shm/acme.json"  # noqa: S108 - the container's own
 
 
-def certified_hosts(draft: Draft) -> tuple[str, ...]:
+def certified_hosts(draft: PlanDraft) -> tuple[str, ...]:
     """The one host whose certificate comes by ACME, or none in a stack without an ACME server."""
     return (certified_host(draft.environment),) if draft.requested(ACME_SERVER) else ()
 
@@ -38,12 +38,12 @@ def authority_file() -> FileSpec:
     return FileSpec(_AUTHORITY_FILE, f"${{{AUTHORITY_SECRET}}}")
 
 
-def directory(draft: Draft) -> str:
+def directory(draft: PlanDraft) -> str:
     """The URL of the ACME directory on the pod network."""
     return f"https://{draft.names(ACME_SERVER, NAMESPACE)[-1]}:{DIRECTORY_PORT}/dir"
 
 
-def resolvers(draft: Draft) -> dict[str, Any]:
+def resolvers(draft: PlanDraft) -> dict[str, Any]:
     """Certificates of an hour or less are checked every minute, and renewed when 20 minutes are left."""
     return {
         RESOLVER: {

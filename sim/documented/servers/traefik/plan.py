@@ -7,7 +7,7 @@ from typing import Any
 from sim.documented.servers.service.plan import pod_fqdn
 from sim.documented.servers.traefik import access_log, acme
 from sim.documented.servers.traefik.routing import TLS_OPTIONS, entrances, middlewares, routing_rule
-from sim.documented.topology.plan.draft import Draft, pod_name, secret_name
+from sim.documented.topology.plan.draft import PlanDraft, pod_name, secret_name
 from sim.documented.topology.plan.monitored import http_check
 from sim.servers.traefik.entry_points import HTTP_PORT, KIND, PING_PATH, PLAIN, SECURE
 from sim.support.marked_yaml import dump_yaml
@@ -33,7 +33,7 @@ _HEALTH_CHECK = {"interval": "5s", "unhealthyInterval": "1s", "timeout": "3s"}
 _CERTIFICATE = 'tls: {{certificates: [{{certFile: "${{{0}}}", keyFile: "${{{0}}}"}}]}}\n'
 
 
-def plan_traefik(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_traefik(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     topology = draft.topology
     documented, ingress = topology.servers.get(KIND), topology.ingress
     if documented is None or ingress is None:
@@ -94,19 +94,19 @@ def plan_traefik(draft: Draft) -> tuple[ServerSpec, ...]:
     return (server,)
 
 
-def metrics_port(draft: Draft) -> int:
+def metrics_port(draft: PlanDraft) -> int:
     """The port in the topology's scrape job for the ingress."""
     jobs = draft.topology.monitoring.prometheus.scrape_jobs
     return next((job.port for job in jobs if job.target == "ingress"), _METRICS_PORT)
 
 
-def _deletes_alias_headers(draft: Draft) -> bool:
+def _deletes_alias_headers(draft: PlanDraft) -> bool:
     """An earlier Traefik does not start with the option. A tag such as ``v3`` means the last version that begins so."""
     version = draft.images[KIND].version_tuple
     return version >= _ALIAS_HEADERS_SINCE[: len(version)]
 
 
-def _static_configuration(draft: Draft, https_port: int, *, watched: bool) -> str:
+def _static_configuration(draft: PlanDraft, https_port: int, *, watched: bool) -> str:
     """The load balancer in front of Traefik (layer 1) may send PROXY headers; here the host takes its place."""
     # PHP, which the services are written in, reads X_User as X-User: a client could forge what is set here.
     aliases = {"http": {"aliasHeadersStrategy": "delete"}} if _deletes_alias_headers(draft) else {}
@@ -138,7 +138,7 @@ def _static_configuration(draft: Draft, https_port: int, *, watched: bool) -> st
     )
 
 
-def _routes(draft: Draft, ingress: Ingress) -> str:
+def _routes(draft: PlanDraft, ingress: Ingress) -> str:
     gateway = draft.topology.gateway
 
     def router(entry_point: str, host: str, **tls: str) -> dict[str, Any]:

@@ -26,7 +26,7 @@ class Property(NamedTuple):
     name: str
 
 
-class Entry(NamedTuple):
+class VaultEntry(NamedTuple):
     """``properties`` may hold ``${SECRET}``; ``readers`` are deployments."""
 
     path: str
@@ -42,7 +42,7 @@ class Entry(NamedTuple):
         return tuple(name for text in self.properties.values() for name in PLACEHOLDER.findall(text))
 
 
-def entries(topology: Topology) -> tuple[Entry, ...]:
+def entries(topology: Topology) -> tuple[VaultEntry, ...]:
     users = {
         "broker": [(user.name, user.password_secret) for user in broker_users(topology)],
         "cache": [(user.name, user.password_secret) for user in cache_users(topology)],
@@ -51,16 +51,16 @@ def entries(topology: Topology) -> tuple[Entry, ...]:
     logins = [(kind, name, secret) for kind, found in users.items() for name, secret in found]
     return (
         *_databases(topology),
-        *(Entry(f"{kind}/{name}", _login(name, secret), (name,)) for kind, name, secret in logins),
+        *(VaultEntry(f"{kind}/{name}", _login(name, secret), (name,)) for kind, name, secret in logins),
         *_tokens(topology),
     )
 
 
-def all_entries(topology: Topology, secret_names: Iterable[str]) -> tuple[Entry, ...]:
+def all_entries(topology: Topology, secret_names: Iterable[str]) -> tuple[VaultEntry, ...]:
     """:func:`entries`, and one that no service may read with the stack's other secrets: the servers' own accounts."""
     elsewhere = {*secrets_in(topology), *store_keys(topology)}
     others = {name.lower(): f"${{{name}}}" for name in secret_names if name not in elsewhere}
-    return (*entries(topology), *([Entry(ADMINISTRATION, others)] if others else []))
+    return (*entries(topology), *([VaultEntry(ADMINISTRATION, others)] if others else []))
 
 
 def vault_places(topology: Topology, secret_names: Iterable[str]) -> Mapping[str, Property]:
@@ -107,18 +107,20 @@ def _login(user: str, secret: str) -> Mapping[str, str]:
     return {"username": user, "password": f"${{{secret}}}"}
 
 
-def _databases(topology: Topology) -> Iterator[Entry]:
+def _databases(topology: Topology) -> Iterator[VaultEntry]:
     for key, database in topology.databases.items():
         name = database.deployment
         owners = tuple(service.name for service in topology.services.values() if service.database == key)
-        yield Entry(database_entry(name), _login(database.user, secret_name(name, "password")), owners)
-        yield Entry(f"{database_entry(name)}/root", {"root_password": f"${{{secret_name(name, 'root-password')}}}"})
+        yield VaultEntry(database_entry(name), _login(database.user, secret_name(name, "password")), owners)
+        yield VaultEntry(
+            f"{database_entry(name)}/root", {"root_password": f"${{{secret_name(name, 'root-password')}}}"}
+        )
 
 
-def _tokens(topology: Topology) -> Iterator[Entry]:
+def _tokens(topology: Topology) -> Iterator[VaultEntry]:
     """The token key has two readers: auth signs with it, and the gateway verifies."""
     signer = topology.services.get(AUTH)
     signers = (signer.name,) if signer else ()
-    yield Entry("tokens/jwt", {"secret": f"${{{TOKEN_SECRET}}}"}, (topology.gateway.name, *signers))
+    yield VaultEntry("tokens/jwt", {"secret": f"${{{TOKEN_SECRET}}}"}, (topology.gateway.name, *signers))
     if signer:
-        yield Entry("accounts/administrator", _login(ADMIN_EMAIL, admin_secret(topology)), signers)
+        yield VaultEntry("accounts/administrator", _login(ADMIN_EMAIL, admin_secret(topology)), signers)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from sim.documented.servers.vault.entries import operator_secret, secrets_in
-from sim.documented.topology.plan.draft import Draft, pod_name
+from sim.documented.topology.plan.draft import PlanDraft, pod_name
 from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
 from sim.topology.plan.pod_labels import operator_labels
 
@@ -44,7 +44,7 @@ _OWN_SETTINGS: Final = {
 }
 
 
-def plan_vault(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_vault(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     """None for a topology without it."""
     documented = draft.topology.security.vault
     if documented is None:

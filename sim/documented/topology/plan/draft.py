@@ -49,7 +49,7 @@ class Differences:
 
 
 @dataclass(slots=True)
-class Draft:
+class PlanDraft:
     """Collects deviations from the topology and allocates addresses while one plan is built; discarded afterwards.
 
     ``running`` names the servers this stack will start, None for all: monitoring is configured only for those.

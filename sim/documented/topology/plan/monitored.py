@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from sim.documented.topology.plan.draft import Draft, pod_name
+from sim.documented.topology.plan.draft import PlanDraft, pod_name
 from sim.topology.model import ScrapeJob, Topology
 from sim.topology.plan.model import Healthcheck, ServerSpec
 from sim.topology.plan.pod_labels import MONITORING, operator_labels
@@ -14,13 +14,13 @@ def replica_names(name: str, replicas: int) -> tuple[str, ...]:
     return tuple(f"{name}-{i}" for i in range(replicas))
 
 
-def _aliases(draft: Draft, pod: str, service: str) -> tuple[str, ...]:
+def _aliases(draft: PlanDraft, pod: str, service: str) -> tuple[str, ...]:
     namespace = draft.topology.monitoring.namespace
     headless = tuple(name.replace(service, f"{pod}.{service}", 1) for name in draft.names(service, namespace))
     return (*draft.names(service, namespace), *(headless if pod != service else ()))
 
 
-def monitoring_server(draft: Draft, name: str, service: str, **specifics: Any) -> ServerSpec:
+def monitoring_server(draft: PlanDraft, name: str, service: str, **specifics: Any) -> ServerSpec:
     requests, limits = draft.limits(specifics.pop("resources"))
     return ServerSpec(
         name=name,

@@ -19,10 +19,10 @@ from sim.policies.objects import (
     NetworkPolicy,
     Operator,
     Peer,
+    PolicyRule,
     PortRule,
     Protocol,
     Requirement,
-    Rule,
 )
 from sim.topology import programs
 from sim.topology.model import EnvironmentName, Topology
@@ -221,7 +221,7 @@ def _policies(flow: _Flow, confined: Mapping[Direction, set[str]], added: str | 
         for subject in subjects:
             if subject.namespace in confined[direction] or subject.closed is direction:
                 peers = tuple(dict.fromkeys(other.peer(subject.namespace) for other in others))
-                rules = (Rule(peers, flow.ports),)
+                rules = (PolicyRule(peers, flow.ports),)
                 yield NetworkPolicy(
                     name=f"{flow.name}-{direction}",
                     namespace=subject.namespace,

@@ -8,7 +8,7 @@ from itertools import islice
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
 from sim.manifests.audit.limit_ranges import LimitRanges
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.audit.scaling_advice import PATCH_STRATEGY, RECREATE, rolling_update_fix, single_writer_fix
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
@@ -57,9 +57,9 @@ def _rollout(audited: Audited) -> Iterator[Remark]:
 
 def _single_writer(audited: Audited) -> Iterator[Remark]:
     """A rolling update starts the new pod first; on another node it waits for the volume that the old pod holds."""
-    told = {server.workload.id for server in audited.inventory.servers if server.shares_data_directory}
+    reported = {server.workload.id for server in audited.inventory.servers if server.shares_data_directory}
     for workload in (template for template in audited.templates if template.id.kind in {"Deployment", "StatefulSet"}):
-        for path, volume in members(workload.spec, workload.path, "volumes") if workload.id not in told else ():
+        for path, volume in members(workload.spec, workload.path, "volumes") if workload.id not in reported else ():
             name = at(volume, "persistentVolumeClaim", "claimName")
             claim = audited.named("PersistentVolumeClaim", name).get(workload.namespace)
             modes = set(texts(at(audited.objects[claim], "spec", "accessModes"))) if claim else set()
@@ -224,27 +224,27 @@ def _image(audited: Audited) -> Iterator[Remark]:
 
 
 RULES = (
-    Rule(
+    AuditRule(
         "autoscaler-without-target",
         Severity.ERROR,
         "An HPA's target does not exist",
         finds="The `scaleTargetRef` of a HorizontalPodAutoscaler or a KEDA ScaledObject refers to a workload that is "
         "not in its namespace.",
         reason="The HPA reports FailedGetScale, and the intended workload keeps its number of pods under any load.",
-        mend="Set scaleTargetRef to the workload's kind and name, and put the HPA into its namespace. Then remove the "
+        fix="Set scaleTargetRef to the workload's kind and name, and put the HPA into its namespace. Then remove the "
         "workload's spec.replicas.",
         check=_scale_target,
     ),
-    Rule(
+    AuditRule(
         "autoscalers-overlap",
         Severity.ERROR,
         "Two HPAs have the same target",
         finds="Two HorizontalPodAutoscalers or KEDA ScaledObjects have the same workload in `scaleTargetRef`.",
         reason="Both stop scaling, with the reason AmbiguousSelector, so the workload does not grow under load.",
-        mend="Keep one HPA, and list the metrics of both in its spec.metrics.",
+        fix="Keep one HPA, and list the metrics of both in its spec.metrics.",
         check=_scaled_twice,
     ),
-    Rule(
+    AuditRule(
         "metric-without-request",
         Severity.ERROR,
         "An HPA scales on a resource that has no request",
@@ -252,10 +252,10 @@ RULES = (
         "container of the pod has no request, limit or LimitRange default for that resource.",
         reason="Utilization is a percentage of the request. One container without it makes the metric unknown for "
         "the whole pod, and the HPA does not scale on it.",
-        mend="Set resources.requests for that resource in every container of the pod, sidecars included.",
+        fix="Set resources.requests for that resource in every container of the pod, sidecars included.",
         check=_scaling_metric,
     ),
-    Rule(
+    AuditRule(
         "affinity-without-pods",
         Severity.ERROR,
         "An affinity or a spread constraint matches no pods",
@@ -263,33 +263,33 @@ RULES = (
         "a preferred affinity or a topology spread constraint.",
         reason="With a required affinity the pods stay Pending. The others have no effect, so all replicas may run "
         "on one node.",
-        mend="Set the labelSelector to labels that the intended pods have. A required anti-affinity then needs a node "
+        fix="Set the labelSelector to labels that the intended pods have. A required anti-affinity then needs a node "
         "for each pod, and one more for an update with maxUnavailable: 0.",
         check=_affinity,
     ),
-    Rule(
+    AuditRule(
         "rollout-stops-all",
         Severity.WARNING,
         "A rolling update leaves a Service without pods",
         finds="The `maxUnavailable` of a rolling update covers all replicas of a workload behind a Service.",
         reason="Every update causes downtime until a new pod is Ready. If the new version never becomes Ready, no "
         "working pod is left.",
-        mend="Set strategy.rollingUpdate.maxUnavailable to 0. Where two pods cannot run side by side, as with a "
+        fix="Set strategy.rollingUpdate.maxUnavailable to 0. Where two pods cannot run side by side, as with a "
         "database, a ReadWriteOnce volume or a hostPort, use the strategy Recreate and accept the downtime.",
         check=_rollout,
     ),
-    Rule(
+    AuditRule(
         "shared-pods",
         Severity.WARNING,
         "A workload selects the pods of another",
         finds="The `spec.selector` of a workload also matches the pod template of another workload.",
         reason="HPAs and `kubectl logs` use that selector, and mix the pods of both. The selector is immutable, so "
         "a later fix means recreating the workload.",
-        mend="Add a distinguishing label, such as app.kubernetes.io/component, to the selector and the pod template "
+        fix="Add a distinguishing label, such as app.kubernetes.io/component, to the selector and the pod template "
         "of each.",
         check=_shared_pods,
     ),
-    Rule(
+    AuditRule(
         "single-writer-volume",
         Severity.WARNING,
         "Several pods need one ReadWriteOnce volume",
@@ -298,22 +298,22 @@ RULES = (
         "PersistentVolume keeps both pods on one node.",
         reason="A second pod on another node never starts (Multi-Attach error), so the rollout stalls. On the same "
         "node, two processes write the same files.",
-        mend="Run one replica with the strategy Recreate, or move the data to a ReadWriteMany volume or to object "
+        fix="Run one replica with the strategy Recreate, or move the data to a ReadWriteMany volume or to object "
         f"storage. {PATCH_STRATEGY}",
         check=_single_writer,
     ),
-    Rule(
+    AuditRule(
         "replicas-reset",
         Severity.WARNING,
         "Both the manifest and an HPA set the replicas",
         finds="A workload has `spec.replicas`, and is also the target of a HorizontalPodAutoscaler or a KEDA "
         "ScaledObject.",
         reason="Each apply scales the workload back to that number, also under peak load, until the HPA reacts.",
-        mend="Remove spec.replicas from the workload; the HPA's minReplicas sets the minimum. The next apply can "
+        fix="Remove spec.replicas from the workload; the HPA's minReplicas sets the minimum. The next apply can "
         "scale it to 1 until the HPA reacts.",
         check=_fixed_replicas,
     ),
-    Rule(
+    AuditRule(
         "image-not-pinned",
         Severity.WARNING,
         "An image is not pinned to a version",
@@ -321,7 +321,7 @@ RULES = (
         "container with a general tool such as `busybox`.",
         reason="Any pod restart may upgrade the application, replicas may run different versions, and a rollback "
         "does not restore the old one.",
-        mend="Use the tag or the digest (NAME@sha256:DIGEST) of the version that runs now: another may not read its "
+        fix="Use the tag or the digest (NAME@sha256:DIGEST) of the version that runs now: another may not read its "
         "data.",
         check=_image,
     ),

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from sim.facts import Facts, Problem
 from sim.manifests.audit.audited import Audited
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.audit.scaling_advice import ALLOW_ONE_EVICTION
 from sim.manifests.discover.model import Workload
 from sim.manifests.pods import label_values, names_single_pods
@@ -91,7 +91,7 @@ def _idle(audited: Audited) -> Iterator[Remark]:
             yield audited.unless_operated(remark, known.created_in, *label_values(wanted))
 
 
-DRAIN_BLOCKED = Rule(
+DRAIN_BLOCKED = AuditRule(
     "drain-blocked",
     Severity.ERROR,
     "A PodDisruptionBudget blocks node drains",
@@ -102,18 +102,18 @@ DRAIN_BLOCKED = Rule(
     "not rendered; that is a warning if another environment has enough replicas for it."
     " Step 5 of `sim verify` reports it when a real eviction is blocked although all pods are Ready.",
     reason="`kubectl drain` retries the eviction forever, so node upgrades and scale-downs hang, or end by force.",
-    mend=f"{ALLOW_ONE_EVICTION} Select each pod by one PDB, and no Job's pods.",
+    fix=f"{ALLOW_ONE_EVICTION} Select each pod by one PDB, and no Job's pods.",
     check=_drain,
 )
 RULES = (
     DRAIN_BLOCKED,
-    Rule(
+    AuditRule(
         "budget-without-pods",
         Severity.WARNING,
         "A PodDisruptionBudget selects no pods",
         finds="The selector of a PodDisruptionBudget matches no pod template in its namespace.",
         reason="The intended workload is not protected: a node drain may evict all of its pods at once.",
-        mend="Set the PDB's spec.selector to the labels of the workload's pod template. Unless that has more replicas "
+        fix="Set the PDB's spec.selector to the labels of the workload's pod template. Unless that has more replicas "
         "than minAvailable, use maxUnavailable: 1 instead, or the PDB blocks drains.",
         check=_idle,
     ),

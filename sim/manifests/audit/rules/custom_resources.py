@@ -9,7 +9,7 @@ from pathlib import PurePosixPath
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.audit.pod_references import contents
 from sim.manifests.discover.containers import at
 from sim.manifests.read.kinds import is_cluster_wide
@@ -203,7 +203,7 @@ def _never_ready(audited: Audited) -> Iterator[Remark]:
             )
 
 
-OVERLAP = Rule(
+OVERLAP = AuditRule(
     "applications-overlap",
     Severity.WARNING,
     "Two GitOps objects deploy the same manifests",
@@ -211,11 +211,11 @@ OVERLAP = Rule(
     "one folder contains the other.",
     reason="Each takes ownership of the objects from the other, both stay out of sync, and pruning one deletes what "
     "the other needs.",
-    mend="Give each its own path, or exclude the inner folder from the outer one (directory.exclude in Argo CD).",
+    fix="Give each its own path, or exclude the inner folder from the outer one (directory.exclude in Argo CD).",
     check=_overlap,
 )
 RULES = (
-    Rule(
+    AuditRule(
         "resource-missing",
         Severity.ERROR,
         "A custom resource refers to one that does not exist",
@@ -226,10 +226,10 @@ RULES = (
         "that kind, and for a store's credentials.",
         reason="The API server accepts the resource, but its operator never creates the Secret, certificate, route "
         "or release.",
-        mend="Add it to that namespace, or use the cluster-scoped kind and set `kind` in the reference.",
+        fix="Add it to that namespace, or use the cluster-scoped kind and set `kind` in the reference.",
         check=_missing,
     ),
-    Rule(
+    AuditRule(
         "secret-owned-twice",
         Severity.ERROR,
         "Two objects define the same Secret",
@@ -238,10 +238,10 @@ RULES = (
         "creates.",
         reason="The ExternalSecret replaces the Secret's keys with its own, and each apply writes the others back. "
         "Pods get whichever came last, or miss a key.",
-        mend="Keep one source, or set target.creationPolicy: Merge in the ExternalSecret.",
+        fix="Keep one source, or set target.creationPolicy: Merge in the ExternalSecret.",
         check=_owned_twice,
     ),
-    Rule(
+    AuditRule(
         "broker-too-old-for-operator",
         Severity.ERROR,
         "A RabbitmqCluster's image cannot pass its operator's startup probe",
@@ -249,16 +249,16 @@ RULES = (
         "probes an HTTP path that such an image does not have.",
         reason="No node becomes Ready, and each is restarted after five minutes. With an older operator the cluster "
         "works until the operator is upgraded.",
-        mend=f'Annotate the RabbitmqCluster with `{LEGACY_PROBE}: "true"`.',
+        fix=f'Annotate the RabbitmqCluster with `{LEGACY_PROBE}: "true"`.',
         check=_never_ready,
     ),
-    Rule(
+    AuditRule(
         "application-not-permitted",
         Severity.ERROR,
         "An Application's AppProject does not permit it",
         finds="The destination namespace or the repository of an Argo CD Application is not allowed by its AppProject.",
         reason="Argo CD marks the Application with InvalidSpecError and never syncs it, so nothing is deployed.",
-        mend="Add the namespace to the AppProject's destinations, or the repository to its sourceRepos.",
+        fix="Add the namespace to the AppProject's destinations, or the repository to its sourceRepos.",
         check=_not_permitted,
     ),
     OVERLAP,

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from sim.facts import Facts, Problem
 from sim.manifests.audit.audited import Audited, members
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.audit.scaling_advice import diverging_fix, single_writer_fix
 from sim.manifests.audit.storage_advice import persistence_fix, subdirectory_fix
 from sim.manifests.discover.containers import content_of
@@ -257,7 +257,7 @@ def _public_bucket(audited: Audited) -> Iterator[Remark]:
 
 
 RULES = (
-    Rule(
+    AuditRule(
         "data-not-persistent",
         Severity.WARNING,
         "A server's data is lost with its pod",
@@ -268,43 +268,43 @@ RULES = (
         "with a numbered tag. Checked: " + ", ".join(store.title for store in STORES.values()) + ".",
         reason="A node drain, an eviction or any rollout replaces the pod, and the new one starts with an empty "
         "data directory.",
-        mend="Dump the data, mount a PersistentVolumeClaim there, and restore it. A Deployment also needs the "
+        fix="Dump the data, mount a PersistentVolumeClaim there, and restore it. A Deployment also needs the "
         "strategy Recreate, a server that is not root needs fsGroup, and PostgreSQL needs PGDATA below the mount. A "
         "cache needs no PVC.",
         check=_not_persistent,
     ),
-    Rule(
+    AuditRule(
         "storage-class-empty",
         Severity.WARNING,
         "A PVC has an empty storageClassName",
         finds='A PVC, a custom resource or the Helm values of a GitOps object set `storageClassName: ""`.',
         reason="An empty name turns dynamic provisioning off; it does not mean the default class. The PVC and its "
         "pod stay Pending unless the cluster has a PersistentVolume without a class.",
-        mend="Remove storageClassName to get the default StorageClass, or set it to an existing one. The field is "
+        fix="Remove storageClassName to get the default StorageClass, or set it to an existing one. The field is "
         "immutable: leave a PVC that is already Bound as it is, since a new one starts empty.",
         check=_without_class,
     ),
-    Rule(
+    AuditRule(
         "data-directory-shared",
         Severity.ERROR,
         "Several database servers use one data directory",
         finds="Several pods of a database server mount the same PVC as their data directory.",
         reason="On one node the servers can corrupt the files, or the second fails on the lock. On two nodes the "
         "second pod never starts.",
-        mend="Run one replica. Several pods each need their own volume, and replication between them.",
+        fix="Run one replica. Several pods each need their own volume, and replication between them.",
         check=_shared_directory,
     ),
-    Rule(
+    AuditRule(
         "database-replicas-diverge",
         Severity.WARNING,
         "A Deployment runs several copies of a database",
         finds="A Deployment of a database server has more than one replica, each with its own data.",
         reason="The copies do not replicate. The Service spreads connections over them, so a row that was just "
         "written seems to vanish.",
-        mend="Dump each pod's data. Then set replicas to 1, or run a replicated cluster with an operator.",
+        fix="Dump each pod's data. Then set replicas to 1, or run a replicated cluster with an operator.",
         check=_diverging,
     ),
-    Rule(
+    AuditRule(
         "data-directory-not-empty",
         Severity.WARNING,
         "A database may fail to initialise its new volume",
@@ -312,21 +312,21 @@ RULES = (
         "plain directories, as on sim's own cluster, do not show the problem.",
         reason="A new ext4 volume contains `lost+found`, so the server refuses to initialise it and the pod goes "
         "into CrashLoopBackOff.",
-        mend="For a new PVC, set PGDATA to a directory below the mount, or give other servers a subPath. Either hides "
+        fix="For a new PVC, set PGDATA to a directory below the mount, or give other servers a subPath. Either hides "
         "the data that a PVC already has: move the files first, or accept this finding.",
         check=_lost_and_found,
     ),
-    Rule(
+    AuditRule(
         "bucket-public",
         Severity.WARNING,
         "A script makes a bucket public",
         finds="A command or script in the manifests runs `mc anonymous set` to open a bucket.",
         reason="Anyone who can reach the object store can use the bucket without credentials; `download` also lets "
         "them list its objects.",
-        mend="Remove the command and hand out presigned URLs, unless all of the bucket is meant for everyone.",
+        fix="Remove the command and hand out presigned URLs, unless all of the bucket is meant for everyone.",
         check=_public_bucket,
     ),
-    Rule(
+    AuditRule(
         "password-literal",
         Severity.WARNING,
         "A password is written outside a Secret",
@@ -334,10 +334,10 @@ RULES = (
         "never prints it. A number, a duration or a word in a setting such as `TOKEN_LIFESPAN` is none.",
         reason="Anyone who can read the repository, the workload or the ConfigMap has the password. RBAC rules for "
         "Secrets do not protect it.",
-        mend="Read it from a Secret with valueFrom.secretKeyRef, and rotate it.",
+        fix="Read it from a Secret with valueFrom.secretKeyRef, and rotate it.",
         check=_literal_password,
     ),
-    Rule(
+    AuditRule(
         "secret-in-manifest",
         Severity.WARNING,
         "A Secret's values are in the manifests",
@@ -347,10 +347,10 @@ RULES = (
         "file.",
         reason="Base64 is not encryption. Anyone who can read the repository has the values, and the Git history "
         "keeps them.",
-        mend="Replace it with an ExternalSecret, a SealedSecret or a SOPS file, and rotate the values.",
+        fix="Replace it with an ExternalSecret, a SealedSecret or a SOPS file, and rotate the values.",
         check=_plain_secret,
     ),
-    Rule(
+    AuditRule(
         "placeholder-value",
         Severity.WARNING,
         "A value is still a placeholder",
@@ -358,7 +358,7 @@ RULES = (
         "note: it marks a template that is filled in before it is applied.",
         reason="It is deployed as it is. As a password it is known to everyone, and as an address or key it does "
         "not work.",
-        mend="Set the real value, in the overlay or the values file.",
+        fix="Set the real value, in the overlay or the values file.",
         check=_placeholder,
     ),
 )

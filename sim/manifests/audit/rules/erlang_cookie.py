@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.audit.rules.probes import PROBES
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
@@ -52,7 +52,7 @@ def _early_probe(audited: Audited) -> Iterator[Remark]:
 
 
 RULES = (
-    Rule(
+    AuditRule(
         "probe-creates-erlang-cookie",
         Severity.WARNING,
         "An early probe as root can crash RabbitMQ's first start",
@@ -60,7 +60,7 @@ RULES = (
         "build of the image writes the cookie first, so a local run does not show this.",
         reason=f"The tools create `{_COOKIE}` when it is missing. If the probe gets there first, the file belongs to "
         f"root, and the server exits with `{_COOKIE}: eacces`.",
-        mend="Set runAsUser: 999 (with fsGroup: 999 for the volume), or use a tcpSocket probe on the AMQP port.",
+        fix="Set runAsUser: 999 (with fsGroup: 999 for the volume), or use a tcpSocket probe on the AMQP port.",
         check=_early_probe,
     ),
 )

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.values import entries, mapping, selector, texts
 from sim.support.object_id import ObjectId
@@ -193,17 +193,17 @@ def _not_granted(audited: Audited) -> Iterator[Remark]:
 
 
 RULES = (
-    Rule(
+    AuditRule(
         "route-not-accepted",
         Severity.ERROR,
         "A Gateway does not accept a route",
         finds="No listener of a Gateway in the manifests matches a route's `sectionName`, `port`, kind, namespace and "
         "`hostnames`. It is a warning if another parent may accept the route, or a namespace is not written out.",
         reason="Every object is valid and the apply succeeds, but no request reaches the route's backends.",
-        mend="Match the route's parentRefs and hostnames to a listener, and allow its namespace in allowedRoutes.",
+        fix="Match the route's parentRefs and hostnames to a listener, and allow its namespace in allowedRoutes.",
         check=_not_accepted,
     ),
-    Rule(
+    AuditRule(
         "reference-grant-missing",
         Severity.ERROR,
         "A reference to another namespace has no ReferenceGrant",
@@ -211,7 +211,7 @@ RULES = (
         "ReferenceGrant there allows it. It is a warning if the Gateway or other parts are deployed from elsewhere.",
         reason="The controller reports RefNotPermitted. Requests for that backend fail, and a listener without its "
         "certificate does not open.",
-        mend="Add a ReferenceGrant to the namespace of the Service or Secret, from this object's kind and namespace.",
+        fix="Add a ReferenceGrant to the namespace of the Service or Secret, from this object's kind and namespace.",
         check=_not_granted,
     ),
 )

@@ -9,7 +9,7 @@ from functools import cache, lru_cache
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, members
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.discover.connections.commands import logins_in
 from sim.manifests.discover.connections.hosts import host_aliases, hosts_in, resolve
 from sim.manifests.discover.connections.spelling import misspelling_of
@@ -19,7 +19,7 @@ from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.pipelines import line_at
 from sim.manifests.read.values import mapping
 from sim.policies.name_resolution import dns_protocol
-from sim.policies.objects import Cluster, Direction, NetworkPolicy, Pod, PodPort, Protocol
+from sim.policies.objects import Direction, NetworkPolicy, Pod, PodPort, PolicyCluster, Protocol
 from sim.support.object_id import ObjectId
 
 _QUALIFIED = re.compile(
@@ -295,7 +295,7 @@ def _dns_blocked(audited: Audited) -> Iterator[Remark]:
     def protocol(policies: tuple[NetworkPolicy, ...]) -> Protocol | None:
         names = {"kube-system", policies[0].namespace, *(server.namespace for server in servers)}
         namespaces = tuple(audited.namespaces[name] for name in names if name in audited.namespaces)
-        return dns_protocol(Cluster(namespaces, servers, policies))
+        return dns_protocol(PolicyCluster(namespaces, servers, policies))
 
     for workload in audited.pods.workloads:
         isolating = tuple(audited.isolation.isolating(workload, Direction.EGRESS))
@@ -310,7 +310,7 @@ def _dns_blocked(audited: Audited) -> Iterator[Remark]:
 
 
 RULES = (
-    Rule(
+    AuditRule(
         "host-blocked",
         Severity.ERROR,
         "NetworkPolicies block a host that a pod is configured to use",
@@ -319,10 +319,10 @@ RULES = (
         "outside the cluster. So it is if a controller such as Kyverno or Capsule generates more NetworkPolicies.",
         reason="The packets are dropped, so the application sees connection timeouts, and no event points to the "
         "policy.",
-        mend="Allow the client's egress and the server's ingress, with the container's port, not the Service's.",
+        fix="Allow the client's egress and the server's ingress, with the container's port, not the Service's.",
         check=_blocked_connections,
     ),
-    Rule(
+    AuditRule(
         "dns-blocked",
         Severity.ERROR,
         "NetworkPolicies block DNS",
@@ -330,10 +330,10 @@ RULES = (
         "if none of the pod's variables has a host name, or if a controller generates more NetworkPolicies.",
         reason="The first egress policy on a pod also blocks DNS. No name resolves, so even the allowed connections "
         "fail.",
-        mend="Allow egress to kube-system on port 53, UDP and TCP.",
+        fix="Allow egress to kube-system on port 53, UDP and TCP.",
         check=_dns_blocked,
     ),
-    Rule(
+    AuditRule(
         "host-without-service",
         Severity.WARNING,
         "A host name matches no Service",
@@ -344,17 +344,17 @@ RULES = (
         "three or more names that resemble nothing in the manifests.",
         reason="Unless the cluster already has that Service, the name does not resolve. A short name resolves only "
         "in the pod's own namespace, and Kustomize does not rename hosts inside values.",
-        mend="Use the Service's name after any namePrefix, as NAME.NAMESPACE if it is in another namespace.",
+        fix="Use the Service's name after any namePrefix, as NAME.NAMESPACE if it is in another namespace.",
         check=_without_service,
     ),
-    Rule(
+    AuditRule(
         "host-port-unknown",
         Severity.WARNING,
         "An address has a port that its Service does not have",
         finds="A `host:port` address or URL in the configuration has a port that is not among the ports of that "
         "Service.",
         reason="A Service forwards only its own ports, so connections to any other fail, usually with a timeout.",
-        mend="Use the Service's port in the address, not the container's, or add that port to the Service.",
+        fix="Use the Service's port in the address, not the container's, or add that port to the Service.",
         check=_wrong_port,
     ),
 )

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.audit.rules.services import monitor_targets
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.values import labels, mapping, selector
@@ -106,25 +106,25 @@ def _blocked_scrapes(audited: Audited) -> Iterator[Remark]:
 
 
 RULES = (
-    Rule(
+    AuditRule(
         "monitor-not-selected",
         Severity.WARNING,
         "Prometheus does not select a monitor or its rules",
         finds="A ServiceMonitor, PodMonitor or PrometheusRule lacks the labels that Prometheus selects. The "
         "selectors are read from a Prometheus resource, or from a GitOps object's values for kube-prometheus-stack.",
         reason="The operator ignores the object without any message, so nothing is scraped or its alerts never fire.",
-        mend="Add the labels that the selector requires to its metadata.labels; for kube-prometheus-stack, release: "
+        fix="Add the labels that the selector requires to its metadata.labels; for kube-prometheus-stack, release: "
         "RELEASE.",
         check=_not_selected,
     ),
-    Rule(
+    AuditRule(
         "monitor-blocked",
         Severity.WARNING,
         "NetworkPolicies block Prometheus",
         finds="NetworkPolicies do not let Prometheus connect to the metrics port of a monitored pod, or to the API "
         "server.",
         reason="The target is down for Prometheus, or is never discovered. Alerts on its metrics cannot fire.",
-        mend="Allow ingress from Prometheus' namespace on the container's port, and its egress there and to the API "
+        fix="Allow ingress from Prometheus' namespace on the container's port, and its egress there and to the API "
         "server.",
         check=_blocked_scrapes,
     ),

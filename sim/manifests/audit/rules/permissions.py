@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import at
 from sim.manifests.read.kinds import is_custom
@@ -128,27 +128,27 @@ def _wide(audited: Audited) -> Iterator[Remark]:
 
 
 RULES = (
-    Rule(
+    AuditRule(
         "role-missing",
         Severity.WARNING,
         "A binding refers to a role that does not exist",
         finds="The `roleRef` of a RoleBinding or ClusterRoleBinding refers to a role that is not in the manifests. "
         "For a ClusterRole it is a note, unless a role here has nearly that name or no binding.",
         reason="The API server accepts the binding, but it grants no permissions: the application gets 403 Forbidden.",
-        mend="Correct roleRef; a Role must be in the binding's namespace.",
+        fix="Correct roleRef; a Role must be in the binding's namespace.",
         check=_role,
     ),
-    Rule(
+    AuditRule(
         "binding-without-pods",
         Severity.WARNING,
         "A role is bound to a ServiceAccount that no pod uses",
         finds="The ServiceAccount in a binding's `subjects` does not exist, or no pod has it as its "
         "`serviceAccountName`.",
         reason="The intended pods run as the `default` ServiceAccount, without the permissions, and get 403 Forbidden.",
-        mend="Set serviceAccountName in the pods and the right namespace in the subject, or remove the binding.",
+        fix="Set serviceAccountName in the pods and the right namespace in the subject, or remove the binding.",
         check=_account,
     ),
-    Rule(
+    AuditRule(
         "role-too-wide",
         Severity.WARNING,
         "A ServiceAccount has overly broad permissions",
@@ -157,7 +157,7 @@ RULES = (
         "may read Secrets.",
         reason="An attacker who takes over one such pod gets the credentials of all others. Operators and ingress "
         "controllers may need that; applications do not, because the kubelet mounts their Secrets.",
-        mend="Remove the rule from the role, or limit it with resourceNames.",
+        fix="Remove the rule from the role, or limit it with resourceNames.",
         check=_wide,
     ),
 )

@@ -8,7 +8,7 @@ from dataclasses import replace
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.limit_ranges import LimitRanges
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import FieldPath
@@ -160,7 +160,7 @@ def _root_refused(audited: Audited) -> Iterator[Remark]:
             yield Remark(workload.id, message, (*container.path, "securityContext", "runAsUser"), facts=facts)
 
 
-POD_REFUSED = Rule(
+POD_REFUSED = AuditRule(
     "pod-refused",
     Severity.ERROR,
     "Admission rejects a workload's pods",
@@ -168,31 +168,31 @@ POD_REFUSED = Rule(
     "themselves. A LimitRange's default limit below a container's request is enough.",
     reason="The API server accepts the workload, so the deployment looks successful, but no pod is ever created. "
     "Only a FailedCreate event shows it.",
-    mend="Set the reported securityContext or resources fields, or relax the namespace's Pod Security label or "
+    fix="Set the reported securityContext or resources fields, or relax the namespace's Pod Security label or "
     "LimitRange.",
     check=_violations,
 )
 RULES = (
     POD_REFUSED,
-    Rule(
+    AuditRule(
         "root-refused",
         Severity.ERROR,
         "A container has runAsNonRoot, but runs as root",
         finds="A container's effective securityContext has both `runAsNonRoot: true` and `runAsUser: 0`.",
         reason="The API server accepts the pod, but the kubelet does not start the container: "
         "CreateContainerConfigError.",
-        mend="Set runAsUser to a UID other than 0, with fsGroup if it writes to a PVC. Or set runAsNonRoot: false for "
+        fix="Set runAsUser to a UID other than 0, with fsGroup if it writes to a PVC. Or set runAsNonRoot: false for "
         "this container.",
         check=_root_refused,
     ),
-    Rule(
+    AuditRule(
         "container-privileged",
         Severity.WARNING,
         "An application runs privileged or as root",
         finds="A container has `privileged: true` or `runAsUser: 0`. DaemonSets and init containers are not reported.",
         reason="An attacker who takes over a privileged container controls its node, and the Secrets of every pod "
         "there. Running as root makes a container escape easier.",
-        mend="Remove the setting, and list only what the application needs in securityContext.capabilities.add.",
+        fix="Remove the setting, and list only what the application needs in securityContext.capabilities.add.",
         check=_privileged_containers,
     ),
 )

@@ -10,7 +10,7 @@ from itertools import chain, islice, product
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.isolation import by_name_only
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.discover.model import Workload
 from sim.manifests.pods import label_values
 from sim.manifests.read.manifest_set import FieldPath
@@ -25,7 +25,9 @@ _ADD_ON = re.compile(r"ingress|traefik|nginx|istio|linkerd|monitoring|prometheus
 _MOST_PAIRS = 64  # a rule for more pairs of workloads is a general permission, not one connection
 
 
-def _rules(audited: Audited) -> Iterator[tuple[ObjectId, network.NetworkPolicy, Direction, FieldPath, network.Rule]]:
+def _rules(
+    audited: Audited,
+) -> Iterator[tuple[ObjectId, network.NetworkPolicy, Direction, FieldPath, network.PolicyRule]]:
     for known, policy in audited.isolation.policies.items():
         for direction in Direction:
             for index, rule in enumerate(policy.rules(direction)):
@@ -227,7 +229,7 @@ def _voided_denials(audited: Audited) -> Iterator[Remark]:
 
 
 RULES = (
-    Rule(
+    AuditRule(
         "deny-all-voided",
         Severity.ERROR,
         "A NetworkPolicy allows what a default deny should block",
@@ -236,10 +238,10 @@ RULES = (
         "and its name does not say that it is for the same namespace.",
         reason="NetworkPolicies are additive: a connection that any of them allows is allowed. The default deny and "
         "all narrower rules then isolate nothing.",
-        mend="Remove the rule, or limit it to the pods and ports that need it.",
+        fix="Remove the rule, or limit it to the pods and ports that need it.",
         check=_voided_denials,
     ),
-    Rule(
+    AuditRule(
         "namespace-renamed",
         Severity.ERROR,
         "A NetworkPolicy selects a namespace that Kustomize renames",
@@ -247,20 +249,20 @@ RULES = (
         "namespace another name.",
         reason="Kustomize changes `metadata.namespace`, but not label selectors. The rule matches nothing, and the "
         "connections that it should allow time out.",
-        mend="Patch the namespaceSelector in the overlay, or select the namespace by a label of your own.",
+        fix="Patch the namespaceSelector in the overlay, or select the namespace by a label of your own.",
         check=_renamed_namespace,
     ),
-    Rule(
+    AuditRule(
         "policy-without-pods",
         Severity.WARNING,
         "A NetworkPolicy selects no pods",
         finds="The `podSelector` of a NetworkPolicy matches no pod template in its namespace.",
         reason="The intended pods are either not isolated at all, or lack the connections that this policy should "
         "allow.",
-        mend="Set podSelector to the labels of the pod template, and put the NetworkPolicy into the pods' namespace.",
+        fix="Set podSelector to the labels of the pod template, and put the NetworkPolicy into the pods' namespace.",
         check=_idle,
     ),
-    Rule(
+    AuditRule(
         "peer-without-pods",
         Severity.WARNING,
         "A NetworkPolicy's peer matches nothing",
@@ -268,20 +270,20 @@ RULES = (
         "`kubernetes.io/metadata.name` unless you add others, and a peer without `namespaceSelector` means the "
         "policy's own namespace.",
         reason="The entry allows nothing, so the connections that it was written for time out.",
-        mend="Use the labels that the pods have; select a namespace by kubernetes.io/metadata.name.",
+        fix="Use the labels that the pods have; select a namespace by kubernetes.io/metadata.name.",
         check=_peer_idle,
     ),
-    Rule(
+    AuditRule(
         "policy-one-sided",
         Severity.WARNING,
         "Only one end allows a connection",
         finds="A NetworkPolicy allows a connection as egress of the source or as ingress of the destination, but "
         "the other end is isolated and has no matching rule.",
         reason="A connection needs both the source's egress and the destination's ingress, so this one times out.",
-        mend="Add the matching rule to a NetworkPolicy of the other end, with the container's port.",
+        fix="Add the matching rule to a NetworkPolicy of the other end, with the container's port.",
         check=_one_sided,
     ),
-    Rule(
+    AuditRule(
         "server-unreachable",
         Severity.WARNING,
         "NetworkPolicies block every client of a server",
@@ -289,16 +291,16 @@ RULES = (
         "rule allows their port.",
         reason="Every connection to them times out. They still become Ready, because NetworkPolicies do not block "
         "the kubelet's probes.",
-        mend="Add an ingress rule for its clients, with the container's port, not the Service's.",
+        fix="Add an ingress rule for its clients, with the container's port, not the Service's.",
         check=_closed_ports,
     ),
-    Rule(
+    AuditRule(
         "policy-rules-ignored",
         Severity.WARNING,
         "A NetworkPolicy has rules that its policyTypes omit",
         finds="A NetworkPolicy has `ingress` or `egress` rules, but `policyTypes` does not list that direction.",
         reason="The rules are ignored: the policy neither restricts nor allows anything in that direction.",
-        mend="Add the direction (Ingress or Egress) to spec.policyTypes.",
+        fix="Add the direction (Ingress or Egress) to spec.policyTypes.",
         check=_ignored_rules,
     ),
 )

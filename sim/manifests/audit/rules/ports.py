@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, members
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.audit.rules.probes import PROBES
 from sim.manifests.audit.rules.services import backends, monitor_targets
 from sim.manifests.discover.connections.spare_ports import is_spare
@@ -199,7 +199,7 @@ def _monitor_port(audited: Audited) -> Iterator[Remark]:
 
 
 RULES = (
-    Rule(
+    AuditRule(
         "service-port-unknown",
         Severity.ERROR,
         "A Service targets a port that its pods do not have",
@@ -208,40 +208,40 @@ RULES = (
         "uses this one.",
         reason="That port of the Service has no endpoints, so connections to it are refused although the pods are "
         "Ready.",
-        mend="Set targetPort to a name in the container's `ports`, or to the port number.",
+        fix="Set targetPort to a name in the container's `ports`, or to the port number.",
         check=_service_port,
     ),
-    Rule(
+    AuditRule(
         "backend-port-unknown",
         Severity.ERROR,
         "A route uses a port that its Service does not have",
         finds="The backend port of an Ingress or another route is not among the ports of its Service.",
         reason="The ingress controller has no endpoints for the route, and answers its requests with 503 or 404.",
-        mend="Use the Service's spec.ports[].port or its name, not the container's port.",
+        fix="Use the Service's spec.ports[].port or its name, not the container's port.",
         check=_backend_port,
     ),
-    Rule(
+    AuditRule(
         "probe-port-unknown",
         Severity.ERROR,
         "A probe uses a port name that its container does not have",
         finds="A probe refers to a port by a name that is not in the `ports` of the same container.",
         reason="The kubelet cannot run the probe. With a readiness or startup probe the pod never becomes Ready; a "
         "liveness probe never checks it.",
-        mend="Set the probe's port to a name in that container's `ports`, or to the port number.",
+        fix="Set the probe's port to a name in that container's `ports`, or to the port number.",
         check=_probe_port,
     ),
-    Rule(
+    AuditRule(
         "monitor-port-unknown",
         Severity.ERROR,
         "A monitor uses a port that its targets do not have",
         finds="The `port` of a ServiceMonitor or PodMonitor endpoint is not the name of a port of its targets. It "
         "is a warning if another endpoint of the monitor matches.",
         reason="Prometheus scrapes nothing there and reports no error, so alerts on those metrics never fire.",
-        mend="Set port to the name of the Service's port (for a PodMonitor, the container's); a number does not "
+        fix="Set port to the name of the Service's port (for a PodMonitor, the container's); a number does not "
         "work there.",
         check=_monitor_port,
     ),
-    Rule(
+    AuditRule(
         "port-undeclared",
         Severity.WARNING,
         "A Service or a probe uses a port that no container declares",
@@ -251,7 +251,7 @@ RULES = (
         "its own `port`. For a Service it is a note, unless a probe or a known server uses another port, or the number "
         "is 80, 443 or one digit from a declared one.",
         reason="If nothing listens on that port, connections through the Service are refused, or the probe fails.",
-        mend="If the application listens there, declare it as a containerPort with that protocol: an undeclared port "
+        fix="If the application listens there, declare it as a containerPort with that protocol: an undeclared port "
         "works too. Only if it does not, correct the number or the protocol.",
         check=_undeclared_ports,
     ),

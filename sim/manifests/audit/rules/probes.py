@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.discover.containers import at
 from sim.manifests.read.values import mapping, texts
 
@@ -62,7 +62,7 @@ def _unexpanded_variables(audited: Audited) -> Iterator[Remark]:
 
 
 RULES = (
-    Rule(
+    AuditRule(
         "liveness-before-start",
         Severity.WARNING,
         "A probe kills a container that is still starting",
@@ -71,10 +71,10 @@ RULES = (
         "times.",
         reason="The kubelet restarts the container before it can answer, again and again. For a database this "
         "happens when it hurts most: during crash recovery.",
-        mend="Add a startupProbe whose periodSeconds times failureThreshold covers the slowest start.",
+        fix="Add a startupProbe whose periodSeconds times failureThreshold covers the slowest start.",
         check=_killed_early,
     ),
-    Rule(
+    AuditRule(
         "variable-not-expanded",
         Severity.WARNING,
         "A $(VARIABLE) does not get its value",
@@ -82,7 +82,7 @@ RULES = (
         "that has no literal `value`.",
         reason="Kubernetes does not substitute the value there and reports nothing. The application or probe gets "
         "the wrong text, often as its password.",
-        mend="Define the variable earlier; in a probe, let a shell expand it: sh -c '… \"$NAME\"'.",
+        fix="Define the variable earlier; in a probe, let a shell expand it: sh -c '… \"$NAME\"'.",
         check=_unexpanded_variables,
     ),
 )

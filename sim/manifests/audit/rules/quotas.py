@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, members
 from sim.manifests.audit.limit_ranges import LimitRanges
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.audit.rules.availability import may_be_unavailable
 from sim.manifests.discover.containers import at, requested_bytes
 from sim.manifests.discover.model import Workload
@@ -105,7 +105,7 @@ def _count_objects(audited: Audited) -> Mapping[str, Counter[str]]:
     return found
 
 
-QUOTA_EXCEEDED = Rule(
+QUOTA_EXCEEDED = AuditRule(
     "quota-exceeded",
     Severity.ERROR,
     "A ResourceQuota is too small for the workloads",
@@ -114,7 +114,7 @@ QUOTA_EXCEEDED = Rule(
     "the extra pod of a rolling update does not fit.",
     reason="The API server rejects the pods and PVCs that exceed the quota, so workloads run with too few replicas "
     "and rollouts stall.",
-    mend="Raise spec.hard of the ResourceQuota, lower or set the containers' resources, or add a LimitRange with "
+    fix="Raise spec.hard of the ResourceQuota, lower or set the containers' resources, or add a LimitRange with "
     "defaults.",
     check=_quota,
 )

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from sim.facts import Facts
-from sim.manifests.audit.absent import Absent, absent_objects
+from sim.manifests.audit.absent import AbsentObject, absent_objects
 from sim.manifests.audit.audited import Audited, members
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.audit.pod_references import Contents, contents, required_by
 from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import at
@@ -43,7 +43,7 @@ def _absent_from_pods(audited: Audited) -> Iterator[Remark]:
             yield Remark(workload_id, message, path, facts=audited.absence_facts(kind, name), expected=is_expected)
 
 
-def _is_applied_apart(absent: Absent, audited: Audited) -> bool:
+def _is_applied_apart(absent: AbsentObject, audited: Audited) -> bool:
     """Whether sim has added one of that name from another folder, which goes into the namespace that it is given."""
     other = audited.named(absent.id.kind, absent.id.name).get("default")
     if other is None or other.namespace or not audited.found.assembled:
@@ -110,11 +110,11 @@ def _sub_paths(workload: Workload, known: Contents) -> Iterator[Remark]:
 
 
 def _namespace_missing(audited: Audited) -> Iterator[Remark]:
-    told = {*_BUILT_IN_NAMESPACES, *audited.namespaces}
+    reported = {*_BUILT_IN_NAMESPACES, *audited.namespaces}
     is_any_empty = not {known.namespace for known in audited.objects}.issuperset(audited.namespaces)
     for known in audited.objects if audited.namespaces else ():
-        if known.namespace not in told and not is_cluster_wide(known.kind):
-            told.add(known.namespace)
+        if known.namespace not in reported and not is_cluster_wide(known.kind):
+            reported.add(known.namespace)
             message = f"namespace {known.namespace} is not among those that these manifests create"
             is_mistake = is_any_empty or bool(misspelling_of(known.namespace, audited.namespaces))
             facts = Facts.about(known.namespace)
@@ -134,7 +134,7 @@ def _namespace_omitted(audited: Audited) -> Iterator[Remark]:
 
 
 RULES = (
-    Rule(
+    AuditRule(
         "key-missing",
         Severity.ERROR,
         "A Secret or ConfigMap lacks a key that pods need",
@@ -143,10 +143,10 @@ RULES = (
         "a warning.",
         reason="The container never starts (CreateContainerConfigError or FailedMount). With a wrong `subPath` it "
         "starts with an empty directory in place of the file.",
-        mend="Correct the key or add it to the object, or set optional: true on the reference.",
+        fix="Correct the key or add it to the object, or set optional: true on the reference.",
         check=_keys,
     ),
-    Rule(
+    AuditRule(
         "reference-missing",
         Severity.WARNING,
         "Pods refer to an object that does not exist",
@@ -157,27 +157,27 @@ RULES = (
         "Terraform, eksctl or a script of the repository creates it.",
         reason="Unless the cluster already has the object, the pods are not created or never start. An Ingress "
         "serves the controller's default certificate.",
-        mend="Add the object to the same namespace, or give sim the path that has it as well.",
+        fix="Add the object to the same namespace, or give sim the path that has it as well.",
         check=_pod_references,
     ),
-    Rule(
+    AuditRule(
         "namespace-missing",
         Severity.WARNING,
         "Objects are in a namespace that is not created",
         finds="The manifests create some Namespaces, but not the one that these objects are in. Only the first such "
         "object is reported. It is a note, unless one that they create has nearly that name or stays empty.",
         reason="On a new cluster the API server rejects every object in that namespace. Often the name is misspelt.",
-        mend="Correct metadata.namespace, or add a Namespace object of that name.",
+        fix="Correct metadata.namespace, or add a Namespace object of that name.",
         check=_namespace_missing,
     ),
-    Rule(
+    AuditRule(
         "namespace-omitted",
         Severity.WARNING,
         "One object lacks the namespace that the others have",
         finds="An object has no `metadata.namespace`, although the objects beside it have one.",
         reason="It is created in the namespace of the current kubectl context, usually `default`, where the pods "
         "cannot use it.",
-        mend="Set metadata.namespace, or `namespace` in the kustomization or its generator.",
+        fix="Set metadata.namespace, or `namespace` in the kustomization or its generator.",
         check=_namespace_omitted,
     ),
 )

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.permissions import may_create_pods
@@ -27,7 +27,7 @@ _OF_THE_API_SERVER = {"component": "apiserver", "provider": "kubernetes"}
 
 
 @dataclass(frozen=True, slots=True)
-class Backend:
+class RouteBackend:
     """A Service that a route names, and the number or name of its port."""
 
     route: ObjectId
@@ -37,7 +37,7 @@ class Backend:
     port: Plain
 
 
-def backends(audited: Audited) -> Iterator[Backend]:
+def backends(audited: Audited) -> Iterator[RouteBackend]:
     for known, data in audited.of("Ingress"):
         found = [(("spec", "defaultBackend"), at(data, "spec", "defaultBackend"))]
         entries = [((*path, "backend"), route.get("backend")) for path, _, route in ingress_paths(data)]
@@ -45,7 +45,7 @@ def backends(audited: Audited) -> Iterator[Backend]:
             name = at(backend, "service", "name")
             port = mapping(at(backend, "service", "port"))
             if name and port.get("name") != "use-annotation":  # an action of AWS's load balancer
-                yield Backend(
+                yield RouteBackend(
                     route=known,
                     path=(*path, "service"),
                     namespace=known.created_in,
@@ -62,7 +62,7 @@ def backends(audited: Audited) -> Iterator[Backend]:
             ):
                 if reference.get("kind", "Service") == "Service" and "@" not in str(reference.get("name")):
                     namespace = str(reference.get("namespace") or known.created_in)
-                    yield Backend(
+                    yield RouteBackend(
                         route=known,
                         path=path,
                         namespace=namespace,
@@ -211,7 +211,7 @@ def _backend_missing(audited: Audited) -> Iterator[Remark]:
             yield remark if remark.breaks else audited.unless_operated(remark, backend.namespace, backend.name)
 
 
-def _may_be_installed_apart(backend: Backend, audited: Audited) -> bool:
+def _may_be_installed_apart(backend: RouteBackend, audited: Audited) -> bool:
     """Whether it may be a chart's dependency, or the route leads into another namespace, of which nothing runs here."""
     if audited.may_be_of_a_dependency(backend.route, backend.name):
         return True
@@ -260,7 +260,7 @@ def _governing(audited: Audited) -> Iterator[Remark]:
 
 
 RULES = (
-    Rule(
+    AuditRule(
         "service-without-pods",
         Severity.ERROR,
         "A Service selects no pods",
@@ -270,21 +270,20 @@ RULES = (
         "Service has a folder of its own without a workload, or if the labels resemble the name of an unknown "
         "operator's resource.",
         reason="The Service has no endpoints, so every connection to it is refused.",
-        mend="Set spec.selector to the labels in the workload's spec.template.metadata, and keep both in one "
-        "namespace.",
+        fix="Set spec.selector to the labels in the workload's spec.template.metadata, and keep both in one namespace.",
         check=_without_pods,
     ),
-    Rule(
+    AuditRule(
         "address-taken",
         Severity.ERROR,
         "Two objects use the same nodePort or route",
         finds="Two Services set the same `nodePort`. Two Ingresses with the same host and path are a warning.",
         reason="The API server rejects the second Service. An ingress controller rejects one of the Ingresses, or "
         "sends all requests to one of them.",
-        mend="Give each Service its own nodePort, or omit the field; give each Ingress its own host or path.",
+        fix="Give each Service its own nodePort, or omit the field; give each Ingress its own host or path.",
         check=_taken,
     ),
-    Rule(
+    AuditRule(
         "selects-job",
         Severity.WARNING,
         "A Service or a PDB also selects a Job's pods",
@@ -292,10 +291,10 @@ RULES = (
         "the application.",
         reason="While the Job runs, the Service sends requests to a pod that does not serve them, and the PDB lets "
         "a drain evict the last replica that does.",
-        mend="Give the Job's pod template labels that the selector does not match.",
+        fix="Give the Job's pod template labels that the selector does not match.",
         check=_selects_job,
     ),
-    Rule(
+    AuditRule(
         "backend-missing",
         Severity.WARNING,
         "An Ingress routes to a Service that does not exist",
@@ -304,27 +303,27 @@ RULES = (
         "a note if it is in another namespace without workloads here, or if its chart lacks a dependency.",
         reason="Unless the cluster already has that Service, the ingress controller answers the route's requests "
         "with 503 or 404.",
-        mend="Set the backend's name to a Service in the route's own namespace.",
+        fix="Set the backend's name to a Service in the route's own namespace.",
         check=_backend_missing,
     ),
-    Rule(
+    AuditRule(
         "monitor-without-target",
         Severity.WARNING,
         "A ServiceMonitor or PodMonitor selects nothing",
         finds="The selector of a ServiceMonitor matches no Service, or that of a PodMonitor no pod, in the "
         "namespaces that it covers.",
         reason="Prometheus has no target, so there are no metrics, and not even an alert on `up == 0` fires.",
-        mend="Match the Service's metadata.labels, not its selector; list other namespaces in namespaceSelector.",
+        fix="Match the Service's metadata.labels, not its selector; list other namespaces in namespaceSelector.",
         check=_monitor_idle,
     ),
-    Rule(
+    AuditRule(
         "headless-service-missing",
         Severity.WARNING,
         "A StatefulSet's pods have no DNS names",
         finds="A StatefulSet has several replicas, and the Service in its `serviceName` is not in the manifests.",
         reason="DNS names such as `db-0.db` come from that Service. Without them the members of a cluster cannot "
         "find each other.",
-        mend="Add a Service of that name with clusterIP: None that selects the StatefulSet's pods.",
+        fix="Add a Service of that name with clusterIP: None that selects the StatefulSet's pods.",
         check=_governing,
     ),
 )

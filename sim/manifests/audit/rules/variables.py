@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.read.base64_values import is_base64
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.placeholders import MADE_UP
@@ -127,7 +127,7 @@ def _remark(workload: ObjectId, container: Container, variable: str, use: _Use, 
 
 
 RULES = (
-    Rule(
+    AuditRule(
         "variable-not-text",
         Severity.ERROR,
         "A variable gets a value that is not text",
@@ -136,7 +136,7 @@ RULES = (
         "looks like a placeholder.",
         reason="No container starts with a NUL byte in a variable. Kubernetes 1.34 began to reject invalid UTF-8, "
         "so a node upgrade can stop pods that ran before. The kubelet makes no variables of `binaryData`.",
-        mend="Store the value as text: in stringData, or as hex if it is a random key. Or mount it as a file, from a "
+        fix="Store the value as text: in stringData, or as hex if it is a random key. Or mount it as a file, from a "
         "Secret that envFrom does not read.",
         check=_not_text,
     ),

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited
-from sim.manifests.audit.model import Remark, Rule, Severity
+from sim.manifests.audit.model import AuditRule, Remark, Severity
 
 _INGRESS = "networking.k8s.io/v1"
 _FLOW = "flowcontrol.apiserver.k8s.io"
@@ -57,7 +57,7 @@ def _not_served(audited: Audited) -> Iterator[Remark]:
                 yield Remark(known, message, ("apiVersion",), facts=Facts(api_version=version))
 
 
-NOT_SERVED = Rule(
+NOT_SERVED = AuditRule(
     "api-not-served",
     Severity.ERROR,
     "An API version is no longer served",
@@ -65,7 +65,7 @@ NOT_SERVED = Rule(
     "`extensions/v1beta1`.",
     reason="A current cluster rejects it with `no matches for kind`. On an older cluster, deployments fail after "
     "the next upgrade.",
-    mend="Change apiVersion to the reported successor, and adapt the fields that differ in it.",
+    fix="Change apiVersion to the reported successor, and adapt the fields that differ in it.",
     check=_not_served,
 )
 RULES = (NOT_SERVED,)

@@ -14,7 +14,7 @@ from sim.servers.discovered.login import Login
 from sim.servers.discovered.searching import Searching
 from sim.servers.discovered.tables import STATEMENT_TIMEOUT_S, Fetch, Table, contents_of, count_rows, search_tables
 from sim.servers.discovered.usage import IdSearch, SearchResult
-from sim.servers.discovered.usage_access import Contents, PodAccess, Rejection, Rejections, Session, UsageAccess
+from sim.servers.discovered.usage_access import ClientSession, Contents, PodAccess, Rejection, Rejections, UsageAccess
 from sim.servers.ledger_store import SCRATCH
 from sim.servers.mysql import driver
 from sim.servers.mysql.dump_session import backticked, literal
@@ -90,11 +90,11 @@ def _contents(connect: _Connect, pod: PodAccess) -> Contents:
         return contents_of(len(tables), count_rows(tables, fetch))
 
 
-def _sessions(connect: _Connect, pod: PodAccess) -> list[Session]:
+def _sessions(connect: _Connect, pod: PodAccess) -> list[ClientSession]:
     with _session(connect, pod.login) as fetch:
         peers = [(host.rpartition(":"), idle_s) for host, idle_s in fetch(_SESSIONS)]
     return [
-        Session(address=_address_of(host), port=int(port), idle_s=float(idle_s))
+        ClientSession(address=_address_of(host), port=int(port), idle_s=float(idle_s))
         for (host, _, port), idle_s in peers
         if host and port.isdigit()
     ]

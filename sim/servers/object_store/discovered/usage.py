@@ -13,7 +13,7 @@ from minio.error import S3Error
 from sim.servers.discovered.container import text_of
 from sim.servers.discovered.login import Login
 from sim.servers.discovered.searching import Searching, is_transient_name
-from sim.servers.discovered.usage import IdSearch, Location, Role, SearchResult
+from sim.servers.discovered.usage import IdSearch, Location, LocationRole, SearchResult
 from sim.servers.discovered.usage_access import Contents, PodAccess, Rejections, UsageAccess
 from sim.servers.object_store.s3.s3_connection import mapped_errors, s3_client
 from sim.servers.object_store.store import SCRATCH_BUCKET
@@ -60,8 +60,8 @@ def _location_of(bucket: str, key: str) -> Location:
     """The bucket, since its folders may be dates or hashes. One for logs or temporary files is apart."""
     folder, separator, _ = key.partition("/")
     if separator and folder.isalpha() and is_transient_name(folder):
-        return Location("bucket", f"{bucket}/{folder}", Role.TRANSIENT)
-    return Location("bucket", bucket, Role.TRANSIENT if is_transient_name(bucket) else Role.STORED)
+        return Location("bucket", f"{bucket}/{folder}", LocationRole.TRANSIENT)
+    return Location("bucket", bucket, LocationRole.TRANSIENT if is_transient_name(bucket) else LocationRole.STORED)
 
 
 def _ids_in_body(searching: Searching, client: Minio, listed: Any) -> set[str]:

@@ -16,7 +16,15 @@ from sim.errors import Refused, Unreachable
 from sim.servers.discovered.container import text_of
 from sim.servers.discovered.login import Login
 from sim.servers.discovered.usage import Backlog
-from sim.servers.discovered.usage_access import Contents, PodAccess, Rejection, Rejections, Session, UsageAccess, Waits
+from sim.servers.discovered.usage_access import (
+    ClientSession,
+    Contents,
+    PodAccess,
+    Rejection,
+    Rejections,
+    UsageAccess,
+    Waits,
+)
 from sim.servers.endpoint import Endpoint
 from sim.servers.rabbitmq.discovered.clustering import MANAGEMENT_PORT
 from sim.servers.rabbitmq.discovered.inspecting import lasting, value_of
@@ -114,7 +122,7 @@ def _contents(pod: PodAccess) -> Contents:
     return Contents(counts={"queue": len(backlogs), "message": messages})
 
 
-def _sessions(pod: PodAccess) -> list[Session]:
+def _sessions(pod: PodAccess) -> list[ClientSession]:
     queues, connections, consumers = _listed(pod, "queues", "connections", "consumers")
     labels = {(queue.vhost, queue.name): queue.label for row in queues for queue in lasting(row)}
     consumed: dict[tuple[str, int], list[str]] = defaultdict(list)
@@ -129,12 +137,12 @@ def _peer_of(row: _Row) -> tuple[str, int]:
     return str(row.get("peer_host")).lower().removeprefix("::ffff:"), row.get("peer_port", 0)
 
 
-def _session(connection: _Row, consumed: Sequence[str]) -> Session:
+def _session(connection: _Row, consumed: Sequence[str]) -> ClientSession:
     """``consumed``: the label of each of its consumers' queues; empty for one that ends with its client."""
     address, port = _peer_of(connection)
     queues = tuple(sorted(set(filter(None, consumed))))
     waits_otherwise = Waits.NOTIFICATIONS if consumed else Waits.NOTHING
-    return Session(
+    return ClientSession(
         address=address,
         port=port,
         waits=Waits.JOBS if queues else waits_otherwise,

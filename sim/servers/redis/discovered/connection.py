@@ -12,7 +12,7 @@ from sim.servers.redis.client import client_of, map_driver_errors
 from sim.servers.redis.discovered.inspection import DEFAULT_USER
 
 
-class Connection:
+class RedisConnection:
     """Connects when it is first used, and stays connected until a command fails, as applications do."""
 
     def __init__(self, login: Login) -> None:

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from sim.servers.discovered.container import Container, Value, text_of
 from sim.servers.discovered.inspection import Inspection, Process
 from sim.servers.discovered.login import Credentials
-from sim.servers.discovered.store import Durability, Pod, Setting
+from sim.servers.discovered.store import Durability, ServerPod, Setting
 from sim.servers.discovered.tuning import SettingValues
 from sim.servers.redis.discovered.directives import APPEND_ONLY_FIX
 
@@ -36,7 +36,7 @@ def _acl_users(container: Container) -> list[Value]:
     return [Value(name) for name in sorted(enabled, key=lambda name: _ALL_COMMANDS.isdisjoint(rules[name]))]
 
 
-def reported_durability(settings: SettingValues, pod: Pod) -> Durability | None:
+def reported_durability(settings: SettingValues, pod: ServerPod) -> Durability | None:
     """None for a Redis without a log that does not tell whether it saves snapshots."""
     if settings.get("appendonly") == "yes":
         return Durability()

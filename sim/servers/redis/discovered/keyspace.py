@@ -11,7 +11,7 @@ from typing import Any
 from sim.errors import Refused
 from sim.servers.discovered.login import Login
 from sim.servers.ledger_store import SCRATCH
-from sim.servers.redis.discovered.connection import Connection
+from sim.servers.redis.discovered.connection import RedisConnection
 from sim.servers.redis.discovered.sharded_ledger import ShardedLedger
 
 _KEYS_AT_ONCE = 1000
@@ -30,10 +30,10 @@ class Key:
 
 
 @dataclass(frozen=True, slots=True)
-class Database:
+class RedisDatabase:
     """One numbered database of one server. Its methods raise Unreachable or Refused."""
 
-    connection: Connection
+    connection: RedisConnection
     number: int
 
     def ask_all(self, commands: Sequence[Sequence[object]]) -> list[Any]:
@@ -68,17 +68,17 @@ class Database:
         ]
 
 
-def databases_of(login: Login) -> Iterator[Database]:
+def databases_of(login: Login) -> Iterator[RedisDatabase]:
     """The first database and all others that have keys, or else that of each shard."""
-    with closing(Connection(login)) as connection:
+    with closing(RedisConnection(login)) as connection:
         cluster, keyspace = connection.ask_all([("INFO", "cluster"), ("INFO", "keyspace")])
         if b"cluster_enabled:1" not in (cluster or b""):
             numbers = {0, *map(int, re.findall(rb"^db(\d+):", keyspace or b"", re.MULTILINE))}
-            yield from (Database(connection, number) for number in sorted(numbers))
+            yield from (RedisDatabase(connection, number) for number in sorted(numbers))
             return
     for primary in ShardedLedger(login, "").primaries():
-        with closing(Connection(primary)) as connection:
-            yield Database(connection, 0)
+        with closing(RedisConnection(primary)) as connection:
+            yield RedisDatabase(connection, 0)
 
 
 def as_mapping(reply: Sequence[Any]) -> dict[bytes, Any]:

@@ -9,7 +9,7 @@ from typing import Any
 
 from sim.servers.discovered.login import Login
 from sim.servers.discovered.usage import IdSearch, Location
-from sim.servers.redis.discovered.connection import Connection
+from sim.servers.redis.discovered.connection import RedisConnection
 from sim.servers.redis.discovered.key_roles import pattern_of, role_of
 from sim.servers.redis.discovered.search import NOUNS
 
@@ -22,7 +22,7 @@ _MAX_READING_S = 2.0
 
 def overhear(login: Login, duration_s: float) -> set[str]:
     """The addresses of the clients that run a command, other than a login."""
-    with closing(Connection(login)) as connection:
+    with closing(RedisConnection(login)) as connection:
         monitor = connection.ask(_begin)
         lines = connection.ask(lambda _: list(_lines(login, monitor, duration_s, quiet_s=duration_s)))
     return {peer[1] for line in lines if (peer := _PEER.match(line)) and not re.search(r'\] "(?i:auth|hello)"', line)}
@@ -37,7 +37,7 @@ def watch_pushes(login: Login, search: IdSearch) -> Iterator[set[Location]]:
         lines = _lines(login, monitor, _MAX_READING_S, quiet_s=_LAST_LINE_TIMEOUT_S)
         pushed_to.update(filter(None, (destination_of(line, search) for line in lines)))
 
-    with closing(Connection(login)) as connection:
+    with closing(RedisConnection(login)) as connection:
         monitor = connection.ask(_begin)
         yield pushed_to
         connection.ask(read)  # until then, Redis keeps the lines in its output buffer

@@ -13,11 +13,11 @@ from typing import Any
 
 from sim.servers.discovered.login import Login
 from sim.servers.discovered.searching import Searching
-from sim.servers.discovered.usage import IdSearch, Location, Role, SearchResult
+from sim.servers.discovered.usage import IdSearch, Location, LocationRole, SearchResult
 from sim.servers.redis.discovered.key_roles import pattern_of, role_of, role_of_job
-from sim.servers.redis.discovered.keyspace import Database, Key, as_mapping, databases_of
+from sim.servers.redis.discovered.keyspace import Key, RedisDatabase, as_mapping, databases_of
 
-_Entry = tuple[Role, Sequence[bytes]]
+_Entry = tuple[LocationRole, Sequence[bytes]]
 """An element, a field or a whole key, with its values."""
 
 _READS: dict[str, tuple[object, ...]] = {
@@ -54,7 +54,7 @@ class _KeySearch:
     searching: Searching
     _maybe: dict[Location, set[str]] = field(default_factory=lambda: defaultdict(set))
 
-    def search_in(self, database: Database) -> None:
+    def search_in(self, database: RedisDatabase) -> None:
         suffix = f" in db {database.number}" if database.number else ""
         only = self.searching.search.only
         if not only:
@@ -64,7 +64,7 @@ class _KeySearch:
             if name == pattern + suffix:
                 self._search_matching(database, pattern, suffix, [asked for asked in only if asked.name == name])
 
-    def _search_matching(self, database: Database, pattern: str, suffix: str, asked: Sequence[Location]) -> None:
+    def _search_matching(self, database: RedisDatabase, pattern: str, suffix: str, asked: Sequence[Location]) -> None:
         searching = self.searching
         for keys in database.scan(pattern):
             if not searching.may_read(0):
@@ -75,7 +75,7 @@ class _KeySearch:
                 if value is not None:
                     self._count(database, key, value, suffix, asked)
 
-    def _count(self, database: Database, key: Key, value: Any, suffix: str, asked: Sequence[Location]) -> None:
+    def _count(self, database: RedisDatabase, key: Key, value: Any, suffix: str, asked: Sequence[Location]) -> None:
         search = self.searching.search
         pattern = pattern_of(re.sub(rf"{search.prefix}[0-9]+", "0", key.name))
         kind = "keys" if "*" in pattern else NOUNS.get(key.type, key.type)
@@ -99,7 +99,9 @@ class _KeySearch:
         return self.searching.result()
 
 
-def _ids_by_entry(search: IdSearch, key: Key, entries: Sequence[_Entry]) -> list[tuple[Role, set[str], list[str]]]:
+def _ids_by_entry(
+    search: IdSearch, key: Key, entries: Sequence[_Entry]
+) -> list[tuple[LocationRole, set[str], list[str]]]:
     """With the name of each entry that is a hash's field. An id that only the key's name has counts once."""
     found = []
     for role, values in entries:
@@ -119,7 +121,7 @@ def _unpacked(value: bytes) -> bytes:
     return value
 
 
-def _entries(database: Database, key: Key, value: Any, *, is_one_of_many: bool) -> Iterator[_Entry]:
+def _entries(database: RedisDatabase, key: Key, value: Any, *, is_one_of_many: bool) -> Iterator[_Entry]:
     """A hash such as ``order:17`` is one entry, and one such as ``orders`` has an entry in each field."""
     role = role_of(key.name, key.type, expires=key.expires)
     if isinstance(value, bytes):
@@ -127,19 +129,19 @@ def _entries(database: Database, key: Key, value: Any, *, is_one_of_many: bool) 
     elif key.type == "stream":
         yield from _stream_entries(database, key, value, role)
     elif key.type != "hash":
-        yield from ((Role.QUEUED if _is_waiting_task(element, role) else role, [element]) for element in value)
+        yield from ((LocationRole.QUEUED if _is_waiting_task(element, role) else role, [element]) for element in value)
     elif (job_role := role_of_job(key.name, as_mapping(value))) or is_one_of_many:
         yield job_role or role, value
     else:
         yield from ((role, pair) for pair in as_mapping(value).items())
 
 
-def _is_waiting_task(element: bytes, role: Role) -> bool:
+def _is_waiting_task(element: bytes, role: LocationRole) -> bool:
     """Whether it is a message of Kombu's, whose queues may have any name."""
-    return role is not Role.IN_FLIGHT and b'"delivery_tag"' in element and b'"delivery_info"' in element
+    return role is not LocationRole.IN_FLIGHT and b'"delivery_tag"' in element and b'"delivery_info"' in element
 
 
-def _stream_entries(database: Database, key: Key, entries: Sequence[Any], role: Role) -> Iterator[_Entry]:
+def _stream_entries(database: RedisDatabase, key: Key, entries: Sequence[Any], role: LocationRole) -> Iterator[_Entry]:
     """A stream with consumer groups is a queue, and keeps its entries after they are acknowledged."""
     groups = list(map(as_mapping, database.ask_all([("XINFO", "GROUPS", key.raw)])[0] or ()))
     if not groups:
@@ -150,9 +152,9 @@ def _stream_entries(database: Database, key: Key, entries: Sequence[Any], role: 
     delivered_to_all = min(_position(group[b"last-delivered-id"]) for group in groups)
     for entry_id, values in entries:
         if entry_id in pending:
-            yield Role.IN_FLIGHT, values
+            yield LocationRole.IN_FLIGHT, values
         else:
-            yield Role.QUEUED if _position(entry_id) > delivered_to_all else Role.TRANSIENT, values
+            yield LocationRole.QUEUED if _position(entry_id) > delivered_to_all else LocationRole.TRANSIENT, values
 
 
 def _position(entry_id: bytes) -> tuple[int, ...]:

@@ -15,7 +15,7 @@ from sim.servers.discovered.login import Login
 from sim.servers.discovered.persistence import expecting_known_answers
 from sim.servers.endpoint import Endpoint
 from sim.servers.protocols.messaging_protocol import OperationResult
-from sim.servers.redis.discovered.connection import Connection
+from sim.servers.redis.discovered.connection import RedisConnection
 from sim.servers.redis.ledger_store import result_of_write, value_of
 from sim.servers.redis.membership import Member, parse_members, slot_of
 
@@ -40,7 +40,7 @@ class ShardedLedger:
         self._prefix = prefix
         self._tag = ""
         self._addresses: set[str] = set()
-        self._writer: Connection | None = None
+        self._writer: RedisConnection | None = None
 
     def write(self, id: str) -> OperationResult:  # noqa: A002 - the entry's name
         return result_of_write(id, partial(self._set, id))
@@ -68,7 +68,7 @@ class ShardedLedger:
     def _set(self, entry: str) -> None:
         try:
             if self._writer is None:
-                self._writer = Connection(self._primary_of_own_slot().login)
+                self._writer = RedisConnection(self._primary_of_own_slot().login)
             key = f"{self._prefix}{{{self._tag}}}{entry}"
             self._writer.ask(methodcaller("set", key, value_of(entry)))
         except SimError:
@@ -92,7 +92,7 @@ class ShardedLedger:
         """
         replies = []
         for login in self.primaries():
-            with closing(Connection(login)) as connection:
+            with closing(RedisConnection(login)) as connection:
                 replies.append(connection.ask(partial(_run_on_keys, command=command, prefix=self._prefix)))
         return replies
 
@@ -115,7 +115,7 @@ class ShardedLedger:
     def _meet(self, endpoint: Endpoint) -> _Node:
         """Asks a node for its view of the cluster, and notes the addresses in it."""
         login = replace(self._login, route=lambda: endpoint)
-        with closing(Connection(login)) as connection, expecting_known_answers(login.server):
+        with closing(RedisConnection(login)) as connection, expecting_known_answers(login.server):
             members = parse_members(connection.ask(methodcaller("execute_command", "CLUSTER", "NODES")))
             (itself,) = (member for member in members if "myself" in member.flags)
         self._addresses |= {member.address for member in members}

@@ -8,11 +8,19 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
 
 from sim.errors import Refused
-from sim.servers.discovered.usage import Role
-from sim.servers.discovered.usage_access import Contents, PodAccess, Rejection, Rejections, Session, UsageAccess, Waits
-from sim.servers.redis.discovered.connection import Connection
+from sim.servers.discovered.usage import LocationRole
+from sim.servers.discovered.usage_access import (
+    ClientSession,
+    Contents,
+    PodAccess,
+    Rejection,
+    Rejections,
+    UsageAccess,
+    Waits,
+)
+from sim.servers.redis.discovered.connection import RedisConnection
 from sim.servers.redis.discovered.key_roles import is_registry, pattern_of, role_of
-from sim.servers.redis.discovered.keyspace import Database, Key, as_mapping, databases_of
+from sim.servers.redis.discovered.keyspace import Key, RedisDatabase, as_mapping, databases_of
 from sim.servers.redis.discovered.monitor import overhear, watch_pushes
 from sim.servers.redis.discovered.search import NOUNS, search_keys
 
@@ -26,7 +34,7 @@ _BEFORE_A_LOGIN = frozenset({"NULL", "auth", "hello"})
 _COMMAND_STATISTICS = re.compile(r"^cmdstat_(\S+?):calls=(\d+)(?:.*rejected_calls=(\d+))?", re.MULTILINE)
 
 
-def _texts(connection: Connection, *commands: Sequence[str]) -> list[str]:
+def _texts(connection: RedisConnection, *commands: Sequence[str]) -> list[str]:
     """Empty for a command that is denied or disabled."""
     return [(reply or b"").decode(errors="replace") for reply in connection.ask_all(commands)]
 
@@ -40,9 +48,9 @@ def _peer_of(client: Mapping[str, str]) -> tuple[str, int]:
     return address.strip("[]").removeprefix("::ffff:"), int(port)
 
 
-def _sessions(pod: PodAccess) -> list[Session]:
+def _sessions(pod: PodAccess) -> list[ClientSession]:
     """Redis does not say who has logged in. A client whose last command may have been rejected is left out."""
-    with closing(Connection(pod.login)) as connection:
+    with closing(RedisConnection(pod.login)) as connection:
         listing, errors, statistics = _texts(
             connection, ("CLIENT", "LIST"), ("INFO", "errorstats"), ("INFO", "commandstats")
         )
@@ -55,19 +63,21 @@ def _sessions(pod: PodAccess) -> list[Session]:
     return [_session(client) for client in clients if client["cmd"] not in doubtful or "b" in client["flags"]]
 
 
-def _session(client: Mapping[str, str]) -> Session:
+def _session(client: Mapping[str, str]) -> ClientSession:
     address, port = _peer_of(client)
     waits = Waits.NOTHING
     if client["cmd"] in _WAITS_FOR_JOBS and "b" in client["flags"]:
         waits = Waits.JOBS
     elif "P" in client["flags"] or (client["cmd"] in _WAITS_FOR_OTHERS and "b" in client["flags"]):
         waits = Waits.NOTIFICATIONS
-    return Session(address=address, port=port, waits=waits, age_s=float(client["age"]), idle_s=float(client["idle"]))
+    return ClientSession(
+        address=address, port=port, waits=waits, age_s=float(client["age"]), idle_s=float(client["idle"])
+    )
 
 
 def _rejections(pod: PodAccess) -> Rejections:
     """The ACL log has only the last client of those that failed alike, and none that sent no password at all."""
-    with closing(Connection(pod.login)) as connection:
+    with closing(RedisConnection(pod.login)) as connection:
         log, errors = connection.ask_all([("ACL", "LOG"), ("INFO", "errorstats")])
     known = []
     for entry in map(as_mapping, log or ()):
@@ -92,7 +102,7 @@ def _contents(pod: PodAccess) -> Contents:
     counts = Counter("expiring key" if key.expires else f"{NOUNS.get(key.type, key.type)} key" for key in keys)
     queue_keys = sorted({pattern_of(key.name) for key in keys if _belongs_to_a_queue(key)})
     signs = [*(f"it has the key {name}" for name in queue_keys[:_MAX_SIGNS]), *dict.fromkeys(signs)]
-    stored = (key for key in keys if role_of(key.name, key.type, expires=key.expires) is Role.STORED)
+    stored = (key for key in keys if role_of(key.name, key.type, expires=key.expires) is LocationRole.STORED)
     return Contents(
         counts=dict(counts.most_common()),
         is_complete=is_complete,
@@ -106,7 +116,7 @@ def _belongs_to_a_queue(key: Key) -> bool:
     return is_registry(key.name) or role_of(key.name, key.type, expires=key.expires).is_of_a_job
 
 
-def _signs_in_commands(database: Database) -> Iterator[str]:
+def _signs_in_commands(database: RedisDatabase) -> Iterator[str]:
     """An empty list does not exist, so a queue that its workers keep up with shows only in their commands."""
     listing, statistics = _texts(database.connection, ("CLIENT", "LIST"), ("INFO", "commandstats"))
     calls = Counter({name: int(count) for name, count, _ in _COMMAND_STATISTICS.findall(statistics)})

@@ -29,7 +29,7 @@ WRONG_PASSWORD = Rule(
     "one that this server is started with. In a Secret that no pod reads it is a warning.",
     reason="The server rejects every login, so the client crashes at startup or fails each request that needs the "
     "server.",
-    mend="Read both from the same key of one Secret, with secretKeyRef.",
+    fix="Read both from the same key of one Secret, with secretKeyRef.",
 )
 NO_PASSWORD = Rule(
     "client-without-password",
@@ -39,7 +39,7 @@ NO_PASSWORD = Rule(
     finds="A pod is configured to use a Redis that requires a password, and has that password in no variable or "
     "mounted file.",
     reason="The connection opens, so a TCP check passes, but Redis answers every command with NOAUTH.",
-    mend="Give it the password from the server's Secret, or remove the variable if it does not use that server.",
+    fix="Give it the password from the server's Secret, or remove the variable if it does not use that server.",
 )
 UNKNOWN_ACCOUNT = Rule(
     "client-account-unknown",
@@ -50,7 +50,7 @@ UNKNOWN_ACCOUNT = Rule(
     "in the manifests creates. A script on that server whose names sim cannot work out may create any.",
     reason='On a new volume the login fails with "Access denied" or "Unknown database". It works only where '
     "somebody has created them by hand.",
-    mend="Use the user and database that the server is started with, or create them in an init script or a Job.",
+    fix="Use the user and database that the server is started with, or create them in an init script or a Job.",
 )
 ADMINISTRATOR = Rule(
     "client-is-administrator",
@@ -61,7 +61,7 @@ ADMINISTRATOR = Rule(
     "It is a note if only one application uses that server.",
     reason="One SQL injection or leaked pod then gives full control of the server, including the data of its other "
     "clients.",
-    mend="Create an account for each client, with only the permissions that it needs.",
+    fix="Create an account for each client, with only the permissions that it needs.",
 )
 WEAK_PASSWORD = Rule(
     "server-password-weak",
@@ -72,7 +72,7 @@ WEAK_PASSWORD = Rule(
     finds="A server has no password, its image's default, or a well-known one such as `root`.",
     reason="These are the first passwords that an attacker tries, so any pod that can reach the server can read and "
     "delete its data.",
-    mend="Generate a random password, and read it from a Secret with secretKeyRef. A server that already has data "
+    fix="Generate a random password, and read it from a Secret with secretKeyRef. A server that already has data "
     "keeps its old one until you change it there, as with ALTER USER.",
 )
 _FIRST_GUESSES = frozenset(

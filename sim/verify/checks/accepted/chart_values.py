@@ -22,7 +22,7 @@ WITHOUT_EFFECT = Rule(
     finds="The values set `ingress.enabled: true` or a similar switch, but no template or dependency of the chart "
     "reads it.",
     reason="Readers of the values assume that an Ingress, an HPA or a NetworkPolicy is deployed, and it is not.",
-    mend="Add the template or the chart dependency that reads the value, or remove the value.",
+    fix="Add the template or the chart dependency that reads the value, or remove the value.",
 )
 # Below the top, a key may be one of a map that a template iterates over. These are features by convention.
 _FEATURES = re.compile(

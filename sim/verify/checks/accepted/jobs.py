@@ -17,7 +17,7 @@ CANNOT_FAIL = Rule(
     finds="A Job's shell script has no `set -e` and ends with `echo`, so its exit code is always 0.",
     reason="A failed migration or setup step shows as Complete. It is not retried, and the application starts "
     "without its schema or buckets.",
-    mend="Begin the script with 'set -e', so that a failure is retried and seen.",
+    fix="Begin the script with 'set -e', so that a failure is retried and seen.",
 )
 _SHELL = re.compile(r"(?:.*/)?(?:ba|a|da)?sh")
 _HANDLES_FAILURE = re.compile(r"\bset\s+(?:-\w+\s+)*-\w*e|errexit|\bexit\b|\bexec\b|\btrap\b|\buntil\b|\bwhile\b")

@@ -26,7 +26,7 @@ RENDERS_DIFFERENTLY = Rule(
     "`lookup`. There it is an error, or a warning if `ignoreDifferences` hides the field and a sync still applies it.",
     reason="Every upgrade or sync replaces the pods although nothing has changed. Argo CD finds the Application out of "
     "sync whenever it renders the chart again.",
-    mend="Give the generated value in the chart's values or in an existing Secret, or keep it with lookup.",
+    fix="Give the generated value in the chart's values or in an existing Secret, or keep it with lookup.",
 )
 _UNDER_ARGO_CD = "Give the generated value in the Application's values or in an existing Secret: Argo CD has no lookup."
 _RESPECTED = "RespectIgnoreDifferences=true"
@@ -50,7 +50,7 @@ def rendering_results(manifests: ManifestSet, base: Path) -> Iterator[Result]:
         when = "each upgrade"
         if application:
             when = f"each sync of Application {application.id.name}"
-            details |= {"mend": _UNDER_ARGO_CD, "severity": Severity.ERROR if compared else Severity.WARNING}
+            details |= {"fix": _UNDER_ARGO_CD, "severity": Severity.ERROR if compared else Severity.WARNING}
         message = f"each rendering gives its pod template another {names}, so {when} restarts it"
         yield RENDERS_DIFFERENTLY.failed(manifest.id, message, *_generated_keys(manifest, manifests), **details)
 

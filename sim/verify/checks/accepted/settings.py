@@ -12,5 +12,5 @@ SETTING_UNUSABLE = Rule(
     finds="In `sim.toml`, a journey or a URL has a host or a workload that the manifests lack, `supply` names a file "
     "that is missing, or nothing uses one of its entries.",
     reason="The live steps would stop at it, or run without it, minutes later.",
-    mend="Correct that name in sim.toml, or remove the entry.",
+    fix="Correct that name in sim.toml, or remove the entry.",
 )

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from sim.facts import Facts
 from sim.manifests.discover.connections.commands import logins_in
 from sim.manifests.discover.connections.hosts import hosts_in, resolve
-from sim.manifests.discover.containers import Sources
+from sim.manifests.discover.containers import ReferencedObjects
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.result import Result, Rule, Severity, Step
@@ -25,7 +25,7 @@ OTHER_DATABASE = Rule(
     finds="A Job's database variable, such as `DB_DATABASE`, differs from those of all applications that use the "
     "same server.",
     reason="A migration then succeeds on the wrong database, and the applications run against an old or empty schema.",
-    mend="Read the Job's database name from the same ConfigMap or Secret as the applications.",
+    fix="Read the Job's database name from the same ConfigMap or Secret as the applications.",
 )
 _CHANGES_PASSWORDS = re.compile(r"ALTER\s+(?:USER|ROLE)|SET\s+PASSWORD|change_password", re.IGNORECASE)
 
@@ -107,7 +107,7 @@ def _addresses_in_secrets(
     inventory: Inventory, servers: _Servers
 ) -> Iterator[tuple[ObjectId, str, Server, Mapping[str, Value]]]:
     """Each Secret and key that has the address of a server, with that server and all of the Secret's content."""
-    sources = Sources(inventory.objects)
+    sources = ReferencedObjects(inventory.objects)
     for secret, _ in inventory.of("Secret"):
         content = sources.content(secret.created_in, secret.kind, secret.name)
         for key, value in content.items():

@@ -10,14 +10,14 @@ from sim.facts import Facts
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.values import labels
-from sim.policies.objects import Cluster, Direction, Namespace, NetworkPolicy, Pod, PodPort, Protocol
+from sim.policies.objects import Direction, Namespace, NetworkPolicy, Pod, PodPort, PolicyCluster, Protocol
 from sim.policies.verdict import ConnectionResult, Oracle, oracle_of
 from sim.result import Place, Result, Severity
 from sim.support.object_id import ObjectId
 from sim.support.wording import counted, some
 from sim.verdict import Status
 from sim.verify.checks.documented import rules
-from sim.verify.checks.documented.pairs import Pair, Part
+from sim.verify.checks.documented.pairs import Pair, RunningWorkload
 from sim.verify.checks.documented.rules import Sides, compared
 
 _ANY_POD = "[any pod]"
@@ -72,7 +72,7 @@ def _connections_to(target: Pair, sources: Sequence[Pair], oracles: _Oracles, in
         yield _blocked(target.found, {name: actual for name, actual in needed if not actual.allowed}, inventory)
 
 
-def _oracle(inventory: Inventory, parts: Sequence[Part], policies: Sequence[NetworkPolicy]) -> Oracle:
+def _oracle(inventory: Inventory, parts: Sequence[RunningWorkload], policies: Sequence[NetworkPolicy]) -> Oracle:
     """An oracle with a pod for each part, and one without labels in each namespace to show its default denial."""
     names = sorted({part.workload.namespace for part in parts} | {policy.namespace for policy in policies})
     labels_of = {
@@ -81,10 +81,10 @@ def _oracle(inventory: Inventory, parts: Sequence[Part], policies: Sequence[Netw
     namespaces = tuple(Namespace.named(name, labels_of.get(name)) for name in names)
     pods = [Pod(_ANY_POD, name) for name in names]
     pods += [_pod(part, number) for number, part in enumerate(parts)]
-    return oracle_of(Cluster(namespaces, tuple(pods), tuple(policies)))
+    return oracle_of(PolicyCluster(namespaces, tuple(pods), tuple(policies)))
 
 
-def _pod(part: Part, number: int) -> Pod:
+def _pod(part: RunningWorkload, number: int) -> Pod:
     workload = part.workload
     address = f"10.244.{number // 250}.{number % 250 + 2}"
     ports = tuple(
@@ -94,11 +94,11 @@ def _pod(part: Part, number: int) -> Pod:
     return Pod(_name(part), workload.namespace, workload.labels, (address,), ports, on_host_network)
 
 
-def _name(part: Part) -> str:
+def _name(part: RunningWorkload) -> str:
     return f"{part.workload.id.kind}.{part.workload.name}"
 
 
-def _decide(oracle: Oracle, source: Part, target: Part) -> ConnectionResult:
+def _decide(oracle: Oracle, source: RunningWorkload, target: RunningWorkload) -> ConnectionResult:
     source_pod, target_pod = (f"{part.workload.namespace}/{_name(part)}" for part in (source, target))
     return oracle.decide(source_pod, target_pod, Protocol.TCP, target.port or 0)
 
@@ -110,7 +110,7 @@ def _policy_place(inventory: Inventory, full_name: str, *path: str | int) -> Pla
     return inventory.locate(object_id, *path)
 
 
-def _open(target: Part, sources: dict[str, ConnectionResult], inventory: Inventory) -> Result:
+def _open(target: RunningWorkload, sources: dict[str, ConnectionResult], inventory: Inventory) -> Result:
     subject = target.workload.id
     if not sources:
         return rules.OPEN.passed(subject, f"port {target.port} is closed to every workload that the topology forbids")
@@ -130,11 +130,11 @@ def _open(target: Part, sources: dict[str, ConnectionResult], inventory: Invento
     )
 
 
-def _ports(part: Part) -> tuple[int, ...]:
+def _ports(part: RunningWorkload) -> tuple[int, ...]:
     return () if part.port is None else (part.port,)
 
 
-def _blocked(target: Part, sources: dict[str, ConnectionResult], inventory: Inventory) -> Result:
+def _blocked(target: RunningWorkload, sources: dict[str, ConnectionResult], inventory: Inventory) -> Result:
     subject = target.workload.id
     if not sources:
         return rules.BLOCKED.passed(subject, f"port {target.port} is open to its documented clients")

@@ -11,7 +11,7 @@ from sim.topology.names import deployment_names
 from sim.verdict import Status
 from sim.verify.checks.documented import rules
 from sim.verify.checks.documented.connections import connection_differences
-from sim.verify.checks.documented.pairs import Part, pair_workloads
+from sim.verify.checks.documented.pairs import RunningWorkload, pair_workloads
 from sim.verify.checks.documented.platform import (
     AROUND_IMAGES,
     availability_differences,
@@ -56,7 +56,7 @@ def _differences(sides: Sides, policies: tuple[Sequence[NetworkPolicy], Sequence
     yield from connection_differences(pairing.pairs, sides, *policies)
 
 
-def _missing(parts: Sequence[Part], programs: set[str], sides: Sides) -> Iterator[Result]:
+def _missing(parts: Sequence[RunningWorkload], programs: set[str], sides: Sides) -> Iterator[Result]:
     required = programs - {service.name for service in sides.topology.services.values() if service.planned}
     for part in parts:
         if part.server or part.workload.name in required:
@@ -65,7 +65,7 @@ def _missing(parts: Sequence[Part], programs: set[str], sides: Sides) -> Iterato
             yield rules.MISSING.failed(subject, message, aspect="deployed", documented="present", found="none")
 
 
-def _extra(parts: Sequence[Part], sides: Sides) -> Iterator[Result]:
+def _extra(parts: Sequence[RunningWorkload], sides: Sides) -> Iterator[Result]:
     for part in parts:
         if parse_image(part.container.image).name not in AROUND_IMAGES:
             subject = part.workload.id

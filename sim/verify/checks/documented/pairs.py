@@ -11,12 +11,12 @@ from typing import NamedTuple
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.discovered.container import Container, parse_image, text_of
-from sim.servers.discovered.store import Section
+from sim.servers.discovered.store import TopologySection
 from sim.servers.stores import STORES
 from sim.support.object_id import ObjectId
 
 _GENERIC = frozenset({"service", "svc", "app", "server", "deployment", "db", "database", "cluster"}) | {
-    store.name for store in STORES.values() if store.section is Section.DATABASE
+    store.name for store in STORES.values() if store.section is TopologySection.DATABASE
 }
 _NAMING_LABELS = ("app.kubernetes.io/name", "app", "service", "name", "app.kubernetes.io/component")
 _MIN_LIKENESS = 0.5
@@ -24,7 +24,7 @@ _MIN_PARTS_FOR_COMMON_WORD = 4
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class RunningWorkload:
     """A workload that keeps running, with its main container."""
 
     workload: Workload
@@ -36,7 +36,7 @@ class Part:
         return self.server.kind if self.server else None
 
     @property
-    def section(self) -> Section | None:
+    def section(self) -> TopologySection | None:
         """Where a topology describes it; None for a program, and for a server that no topology has."""
         return self.server.store.section if self.server else None
 
@@ -48,22 +48,22 @@ class Part:
 
 @dataclass(frozen=True, slots=True)
 class Pair:
-    documented: Part
-    found: Part
+    documented: RunningWorkload
+    found: RunningWorkload
 
 
 @dataclass(frozen=True, slots=True)
 class Pairing:
     pairs: Sequence[Pair]
-    missing: Sequence[Part]
-    extra: Sequence[Part]
+    missing: Sequence[RunningWorkload]
+    extra: Sequence[RunningWorkload]
 
 
 def pair_workloads(documented: Inventory, found: Inventory) -> Pairing:
     """Pairs servers within their kind, and programs among themselves; the most alike first."""
     documented_parts, found_parts = _parts(documented), _parts(found)
     pairs: list[Pair] = []
-    for section in (None, *Section):
+    for section in (None, *TopologySection):
         pairs += _paired(_parts_in_section(documented_parts, section), _parts_in_section(found_parts, section))
     paired_documented = {pair.documented.workload.id for pair in pairs}
     paired_found = {pair.found.workload.id for pair in pairs}
@@ -74,11 +74,11 @@ def pair_workloads(documented: Inventory, found: Inventory) -> Pairing:
     )
 
 
-def _parts_in_section(parts: Sequence[Part], section: Section | None) -> list[Part]:
+def _parts_in_section(parts: Sequence[RunningWorkload], section: TopologySection | None) -> list[RunningWorkload]:
     return [part for part in parts if part.section is section]
 
 
-def _parts(inventory: Inventory) -> list[Part]:
+def _parts(inventory: Inventory) -> list[RunningWorkload]:
     first_servers = {server.workload.id: server for server in reversed(inventory.servers)}
     parts = []
     for workload in inventory.workloads:
@@ -88,9 +88,9 @@ def _parts(inventory: Inventory) -> list[Part]:
         server = first_servers.get(workload.id)
         # A server beside the program in one pod, such as a local cache, does not make the pod that server.
         if server and (server.container is running[0] or server.services):
-            parts.append(Part(workload, server.container, server))
+            parts.append(RunningWorkload(workload, server.container, server))
         else:
-            parts.append(Part(workload, running[0], None))
+            parts.append(RunningWorkload(workload, running[0], None))
     return parts
 
 
@@ -103,7 +103,7 @@ class _Score(NamedTuple):
     shared_ports: int
 
 
-def _paired(documented: Sequence[Part], found: Sequence[Part]) -> Iterator[Pair]:
+def _paired(documented: Sequence[RunningWorkload], found: Sequence[RunningWorkload]) -> Iterator[Pair]:
     """Takes the best candidates first, and each part once."""
     paired_documented, paired_found = set[ObjectId](), set[ObjectId]()
     for _, pair in sorted(_candidates(documented, found), key=lambda candidate: candidate[0], reverse=True):
@@ -113,7 +113,9 @@ def _paired(documented: Sequence[Part], found: Sequence[Part]) -> Iterator[Pair]
             yield pair
 
 
-def _candidates(documented: Sequence[Part], found: Sequence[Part]) -> Iterator[tuple[_Score, Pair]]:
+def _candidates(
+    documented: Sequence[RunningWorkload], found: Sequence[RunningWorkload]
+) -> Iterator[tuple[_Score, Pair]]:
     """Each pair that is alike enough. The one broker is the one broker, whatever its name."""
     is_only_server = len(documented) == 1 and documented[0].section is not None
     parts_with_image = Counter(map(_repository, documented))
@@ -133,11 +135,11 @@ def _candidates(documented: Sequence[Part], found: Sequence[Part]) -> Iterator[t
                 yield score, Pair(original, part)
 
 
-def _repository(part: Part) -> str:
+def _repository(part: RunningWorkload) -> str:
     return parse_image(part.container.image).repository
 
 
-def _names(parts: Sequence[Part], documented: frozenset[str]) -> list[list[frozenset[str]]]:
+def _names(parts: Sequence[RunningWorkload], documented: frozenset[str]) -> list[list[frozenset[str]]]:
     """For each part, the words of everything that names it. Words that most have, such as a release's, say nothing."""
     names_by_part = [[words_of(text) for text in _naming_texts(part)] for part in parts]
     counts = Counter(word for names in names_by_part for word in frozenset().union(*names))
@@ -146,7 +148,7 @@ def _names(parts: Sequence[Part], documented: frozenset[str]) -> list[list[froze
     return [[words - common for words in names] for names in names_by_part]
 
 
-def _naming_texts(part: Part) -> list[str]:
+def _naming_texts(part: RunningWorkload) -> list[str]:
     """Its name, some of its labels, and its database or else its image."""
     database = part.server.credentials.database if part.server else None
     labels = (part.workload.labels.get(key, "") for key in _NAMING_LABELS)

@@ -81,7 +81,7 @@ def _pod_security(namespace: ObjectId, documented_level: str, sides: Sides) -> R
         (documented_level, found_level),
         same=lacking <= 0,
         place=sides.found.locate(namespace, "metadata", "labels"),
-        mend=f"Label the namespace {_ENFORCE}: {documented_level}.",
+        fix=f"Label the namespace {_ENFORCE}: {documented_level}.",
         extent={"levels": max(0, lacking)},
     )
 
@@ -109,7 +109,7 @@ def availability_differences(pair: Pair, sides: Sides) -> Iterator[Result]:
                 what,
                 (describe(documented.spec), "none"),
                 place=sides.found.locate(workload.id),
-                mend=f"Add a {documented.id.kind} for it.{caveat}",
+                fix=f"Add a {documented.id.kind} for it.{caveat}",
                 severity=Severity.ERROR,
             )
         else:
@@ -121,7 +121,7 @@ def availability_differences(pair: Pair, sides: Sides) -> Iterator[Result]:
                 place=sides.found.locate(found.id, "spec"),
                 extent=_shortfalls(_bounds(documented.spec), _bounds(found.spec)),
                 facts=Facts.about(replicas_of=[found.id]) if rule is rules.AUTOSCALER else Facts(),
-                mend=f"{rule.mend}{caveat}",
+                fix=f"{rule.fix}{caveat}",
             )
 
 

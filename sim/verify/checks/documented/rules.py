@@ -14,9 +14,9 @@ KIND_OF_ASPECT = {"autoscaler": "HorizontalPodAutoscaler", "disruption budget": 
 """Users accept findings by these aspects, and read the kinds."""
 
 
-def _rule(name: str, severity: Severity, title: str, *, promise: str, finds: str, reason: str, mend: str) -> Rule:
+def _rule(name: str, severity: Severity, title: str, *, promise: str, finds: str, reason: str, fix: str) -> Rule:
     return Rule(
-        f"documented-{name}", Step.DOCUMENTED, severity, title, mend=mend, promise=promise, reason=reason, finds=finds
+        f"documented-{name}", Step.DOCUMENTED, severity, title, fix=fix, promise=promise, reason=reason, finds=finds
     )
 
 
@@ -28,7 +28,7 @@ MISSING = _rule(
     finds="The topology has a server or service that no workload matches. Planned ones are not required, and a "
     "missing ingress or monitoring component is a warning.",
     reason="Whatever depends on it fails, and the topology's scenarios describe a platform that you do not deploy.",
-    mend="Add its workload to the manifests, or give sim the path that deploys it as well.",
+    fix="Add its workload to the manifests, or give sim the path that deploys it as well.",
 )
 EXTRA = _rule(
     "extra",
@@ -37,7 +37,7 @@ EXTRA = _rule(
     promise="Nothing else is deployed",
     finds="A workload in the manifests matches no server or service of the topology, by image, name or labels.",
     reason="The topology's isolation rules, capacity figures and scenarios do not cover that workload.",
-    mend="Add it to the topology's `services`, or remove it from the manifests.",
+    fix="Add it to the topology's `services`, or remove it from the manifests.",
 )
 NAME = _rule(
     "name",
@@ -46,7 +46,7 @@ NAME = _rule(
     promise="Names are as documented",
     finds="A workload was matched with one of the topology by its image, labels or schema, but has another name.",
     reason="Runbooks, alerts and commands that use the documented name do not find the workload.",
-    mend="Set metadata.name to the documented name, or rename it in the topology. A renamed StatefulSet gets new, "
+    fix="Set metadata.name to the documented name, or rename it in the topology. A renamed StatefulSet gets new, "
     "empty PVCs.",
 )
 NAMESPACE = _rule(
@@ -56,7 +56,7 @@ NAMESPACE = _rule(
     promise="Namespaces are as documented",
     finds="Workloads are in another namespace than the one that the topology gives for this environment.",
     reason="Documented DNS names and the namespace selectors of NetworkPolicies no longer match the workloads.",
-    mend="Set metadata.namespace, or `namespace` in the kustomization, as documented; or update the topology. PVCs "
+    fix="Set metadata.namespace, or `namespace` in the kustomization, as documented; or update the topology. PVCs "
     "and their data do not move to another namespace.",
 )
 IMAGE = _rule(
@@ -68,7 +68,7 @@ IMAGE = _rule(
     "releases and registries do not matter: `8.0.36` matches `8.0`.",
     reason="The scenarios ran on the documented version. Defaults, failover behaviour and data formats can differ "
     "in another.",
-    mend="Set the image's tag to the documented version, or update the image in the topology. Dump a server's data "
+    fix="Set the image's tag to the documented version, or update the image in the topology. Dump a server's data "
     "first: another version may not read it.",
 )
 REPLICAS = _rule(
@@ -80,7 +80,7 @@ REPLICAS = _rule(
     "none of a service, are an error.",
     reason="With fewer replicas a cluster can lose its quorum when one pod fails, and a service has less capacity "
     "than planned.",
-    mend="Set spec.replicas to the documented number, or update the topology.",
+    fix="Set spec.replicas to the documented number, or update the topology.",
 )
 STORAGE = _rule(
     "storage",
@@ -90,7 +90,7 @@ STORAGE = _rule(
     finds="The topology gives a server a persistent volume in this environment, but its data directory is not on a "
     "PVC. For the broker and the object store, a PVC that is smaller than documented is a warning.",
     reason="Without a PVC all data is lost when the pod is replaced. A smaller volume fills up sooner than planned.",
-    mend="Mount a PersistentVolumeClaim of the documented size at the data directory.",
+    fix="Mount a PersistentVolumeClaim of the documented size at the data directory.",
 )
 LIMITS = _rule(
     "limits",
@@ -100,7 +100,7 @@ LIMITS = _rule(
     finds="A container lacks a CPU or memory limit that the topology gives, or has another value.",
     reason="Capacity figures assume the documented limits. With lower ones the container is throttled or OOMKilled "
     "sooner; with none it can starve its node.",
-    mend="Set resources.limits to the documented values, or update the topology.",
+    fix="Set resources.limits to the documented values, or update the topology.",
 )
 PORTS = _rule(
     "ports",
@@ -109,7 +109,7 @@ PORTS = _rule(
     promise="Ports are as documented",
     finds="A server or service listens on another port than the topology says.",
     reason="Clients, probes and NetworkPolicies that were written for the documented port do not reach it.",
-    mend="Use the documented containerPort and listen on it, or update the port in the topology.",
+    fix="Use the documented containerPort and listen on it, or update the port in the topology.",
 )
 DATABASE = _rule(
     "database",
@@ -118,7 +118,7 @@ DATABASE = _rule(
     promise="Schemas and users are as documented",
     finds="A MySQL server is started with another schema or user than the topology gives for that database.",
     reason='A service, migration or backup that uses the documented names gets "Unknown database" or "Access denied".',
-    mend="Set MYSQL_DATABASE and MYSQL_USER as documented, or update the topology's `databases`. A server that "
+    fix="Set MYSQL_DATABASE and MYSQL_USER as documented, or update the topology's `databases`. A server that "
     "already has data ignores them: create both with SQL.",
 )
 BINARY_LOG = _rule(
@@ -129,7 +129,7 @@ BINARY_LOG = _rule(
     finds="A MySQL server runs with `--skip-log-bin` or `--disable-log-bin`, although the topology's backups "
     "include point-in-time recovery.",
     reason="A restore can then only return to the last full backup. All transactions since are lost.",
-    mend="Remove --skip-log-bin or --disable-log-bin from the server's args in this environment.",
+    fix="Remove --skip-log-bin or --disable-log-bin from the server's args in this environment.",
 )
 CREDENTIALS = _rule(
     "credentials",
@@ -139,7 +139,7 @@ CREDENTIALS = _rule(
     finds="A server's password is written in its manifest or a ConfigMap, is its image's default, or is not set.",
     reason="Anyone who can read the workload or the repository can log in, and rotating the Secret does not change "
     "the password.",
-    mend="Read it from a Secret, with valueFrom.secretKeyRef.",
+    fix="Read it from a Secret, with valueFrom.secretKeyRef.",
 )
 PROBES = _rule(
     "probes",
@@ -149,7 +149,7 @@ PROBES = _rule(
     finds="A container lacks a liveness or readiness probe that the topology gives it.",
     reason="Without a readiness probe a pod gets requests before it can answer. Without a liveness probe a hung "
     "process is never restarted.",
-    mend="Add the livenessProbe or readinessProbe; `sim render kustomize DIR` writes the documented ones.",
+    fix="Add the livenessProbe or readinessProbe; `sim render kustomize DIR` writes the documented ones.",
 )
 POD_SECURITY = _rule(
     "pod-security",
@@ -160,7 +160,7 @@ POD_SECURITY = _rule(
     "Security level than the topology says.",
     reason="A compromised pod can do more than the platform's design assumes, in its container and through a shared "
     "ServiceAccount.",
-    mend="Set runAsNonRoot, serviceAccountName or the label pod-security.kubernetes.io/enforce as documented.",
+    fix="Set runAsNonRoot, serviceAccountName or the label pod-security.kubernetes.io/enforce as documented.",
 )
 AUTOSCALER = _rule(
     "autoscaler",
@@ -170,7 +170,7 @@ AUTOSCALER = _rule(
     finds="A workload lacks its documented HorizontalPodAutoscaler, which is an error, or the HPA has other replica "
     "bounds or utilization targets.",
     reason="The workload does not scale as the capacity plan assumes, and is overloaded at peak traffic.",
-    mend="Set the HPA's minReplicas, maxReplicas and averageUtilization as documented, or update the topology.",
+    fix="Set the HPA's minReplicas, maxReplicas and averageUtilization as documented, or update the topology.",
 )
 BUDGET = _rule(
     "budget",
@@ -180,7 +180,7 @@ BUDGET = _rule(
     finds="A workload lacks its documented PodDisruptionBudget, which is an error, or the PDB has another "
     "`minAvailable` or `maxUnavailable`.",
     reason="A node drain may evict more of its pods at once than the platform's design allows, or all of them.",
-    mend="Set the PDB's minAvailable as documented, or update the topology's `disruptionBudgets`.",
+    fix="Set the PDB's minAvailable as documented, or update the topology's `disruptionBudgets`.",
 )
 BUCKET = _rule(
     "bucket",
@@ -190,7 +190,7 @@ BUCKET = _rule(
     finds="A command in the manifests, such as `mc anonymous set download`, opens a bucket that the topology marks "
     "as private.",
     reason="Anyone who can reach the object store can read or write that bucket's objects without credentials.",
-    mend="Remove that `mc anonymous` command, and give clients presigned URLs.",
+    fix="Remove that `mc anonymous` command, and give clients presigned URLs.",
 )
 OPEN = _rule(
     "open",
@@ -200,7 +200,7 @@ OPEN = _rule(
     finds="The NetworkPolicies let a workload connect to a port that the topology closes to it. What the policies "
     "allow is compared, not their names.",
     reason="One compromised pod can then reach the databases and services that the design isolates from it.",
-    mend="Narrow the NetworkPolicy that allows them; if none selects the pod, add a default deny.",
+    fix="Narrow the NetworkPolicy that allows them; if none selects the pod, add a default deny.",
 )
 BLOCKED = _rule(
     "blocked",
@@ -209,7 +209,7 @@ BLOCKED = _rule(
     promise="NetworkPolicies allow every documented connection",
     finds="The NetworkPolicies do not let a documented client connect to its server's port.",
     reason="The client's connections time out, although both pods are Ready.",
-    mend="Allow them in NetworkPolicies: egress at the client, ingress at the server.",
+    fix="Allow them in NetworkPolicies: egress at the client, ingress at the server.",
 )
 POLICY = _rule(
     "policy",
@@ -220,7 +220,7 @@ POLICY = _rule(
     "each absent one is a warning.",
     reason="A pod that no NetworkPolicy selects accepts connections from the whole cluster, and so does every "
     "workload that is added later.",
-    mend="Add the NetworkPolicy; `sim render policies DIR` writes the documented ones.",
+    fix="Add the NetworkPolicy; `sim render policies DIR` writes the documented ones.",
 )
 RULES = (
     *(MISSING, EXTRA, NAME, NAMESPACE, IMAGE, REPLICAS, STORAGE, LIMITS, PORTS, DATABASE, BINARY_LOG, CREDENTIALS),
@@ -253,6 +253,6 @@ def compared(
     if same is None:
         same = documented == found
     if same:
-        row.pop("mend", None)
+        row.pop("fix", None)
         return rule.passed(subject, f"{what}: {found}", **row)
     return rule.failed(subject, f"{what}: {found}; documented: {documented}", *evidence, **row)

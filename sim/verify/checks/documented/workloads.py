@@ -9,15 +9,15 @@ from sim.facts import Facts, Problem
 from sim.manifests.audit.storage_advice import persistence_fix
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Server, Workload
-from sim.manifests.discover.scaling import Limit, is_declared_cache, replica_obstacle
+from sim.manifests.discover.scaling import ScalingLimit, is_declared_cache, replica_obstacle
 from sim.manifests.read.values import amount, entries
 from sim.result import Place, Result, Severity
 from sim.servers.discovered.container import Container, FieldPath, Value, parse_image, text_of
-from sim.servers.discovered.store import Section
+from sim.servers.discovered.store import TopologySection
 from sim.servers.stores import OPERANDS
 from sim.support.quantities import format_cpu, format_memory
 from sim.verify.checks.documented import rules
-from sim.verify.checks.documented.pairs import Pair, Part
+from sim.verify.checks.documented.pairs import Pair, RunningWorkload
 from sim.verify.checks.documented.rules import Sides, compared
 
 _NO_BINARY_LOG = ("--skip-log-bin", "--disable-log-bin")
@@ -41,16 +41,16 @@ def workload_differences(pair: Pair, sides: Sides) -> Iterator[Result]:
     if documented.server and found.server:
         yield _storage(documented.server, found.server, found, sides)
         yield _credentials(found.server, found, sides)
-        if found.section is Section.DATABASE:
+        if found.section is TopologySection.DATABASE:
             yield from _schema_and_user(pair, found.server, sides)
             yield from _binary_log(pair, sides)
 
 
-def _place(part: Part, sides: Sides, *path: str | int) -> Place:
+def _place(part: RunningWorkload, sides: Sides, *path: str | int) -> Place:
     return sides.found.locate(part.workload.id, *path)
 
 
-def _place_in_container(part: Part, sides: Sides, *path: str | int) -> Place:
+def _place_in_container(part: RunningWorkload, sides: Sides, *path: str | int) -> Place:
     operated = part.workload.id.kind in OPERANDS  # which has image and resources directly in its spec
     return _place(part, sides, *(part.workload.path if operated else part.container.path), *path)
 
@@ -89,7 +89,7 @@ def _replicas(pair: Pair, sides: Sides) -> Result:
         severity=Severity.ERROR if is_broken else Severity.WARNING,
         extent={"replicas": abs(documented - found)},
         facts=Facts.about(replicas_of=[pair.found.workload.id]),
-        mend=_replicas_fix(pair.found.workload, documented, sides),
+        fix=_replicas_fix(pair.found.workload, documented, sides),
     )
 
 
@@ -97,12 +97,12 @@ def _replicas_fix(workload: Workload, documented: int, sides: Sides) -> str:
     obstacle = replica_obstacle(sides.found, workload)
     needs_a_second_pod = workload.replicas < documented and documented > 1
     if obstacle and needs_a_second_pod and workload.id.kind not in OPERANDS:
-        if obstacle.limit is Limit.SERVER:
+        if obstacle.limit is ScalingLimit.SERVER:
             return f"Set up a replicated cluster of {documented}, as an operator does, or update the topology."
         return f"Move the data on {obstacle.what} to shared storage before you add pods, or update the topology."
     if workload.traits.is_autoscaled:
         return "Set its HPA's minReplicas to the documented number, or update the topology."
-    return rules.REPLICAS.mend
+    return rules.REPLICAS.fix
 
 
 def _limits(pair: Pair, sides: Sides) -> Result:
@@ -118,7 +118,7 @@ def _limits(pair: Pair, sides: Sides) -> Result:
     return compared(rules.LIMITS, pair.found.workload.id, "limits", both, same=not extent, place=place, extent=extent)
 
 
-def _limits_of(part: Part) -> dict[str, float]:
+def _limits_of(part: RunningWorkload) -> dict[str, float]:
     """Its limits for memory and CPU; 0 for one that it lacks."""
     limits = at(part.container.spec, "resources", "limits")
     return {resource: amount(at(limits, resource)) or 0 for resource in ("memory", "cpu")}
@@ -149,14 +149,14 @@ def _user_and_account(pair: Pair, sides: Sides) -> Iterator[Result]:
         place = _place(found, sides, *found.workload.path, "securityContext")
         fix = "Set securityContext.runAsNonRoot, with a runAsUser that the image supports."
         extent = {"root": float(_user(found) == "root")}
-        yield row("user", ("not root", _user(found)), place=place, mend=fix, extent=extent)
+        yield row("user", ("not root", _user(found)), place=place, fix=fix, extent=extent)
     if pair.documented.workload.spec.get("serviceAccountName"):
         account = "default" if found.workload.spec.get("serviceAccountName") in (None, "default") else "named"
         fix = "Give each service a ServiceAccount, and name it in serviceAccountName."
-        yield row("service account", ("named", account), place=_place(found, sides, *found.workload.path), mend=fix)
+        yield row("service account", ("named", account), place=_place(found, sides, *found.workload.path), fix=fix)
 
 
-def _user(part: Part) -> str:
+def _user(part: RunningWorkload) -> str:
     def setting(name: str) -> object:
         of_container = at(part.container.spec, "securityContext", name)
         return at(part.workload.spec, "securityContext", name) if of_container is None else of_container
@@ -167,7 +167,7 @@ def _user(part: Part) -> str:
     return "not root" if user or setting("runAsNonRoot") is True else "the image's"
 
 
-def _storage(documented: Server, found: Server, part: Part, sides: Sides) -> Result:
+def _storage(documented: Server, found: Server, part: RunningWorkload, sides: Sides) -> Result:
     promised, volume = documented.data, found.data
     row = partial(
         compared, rules.STORAGE, found.workload.id, "storage", place=_place(part, sides, *_storage_path(found))
@@ -178,14 +178,18 @@ def _storage(documented: Server, found: Server, part: Part, sides: Sides) -> Res
     if not (volume and volume.persistent):
         facts = Facts(problem=Problem.NO_PVC, data_directory=found.data_path, volume_type=volume.kind if volume else "")
         return row(
-            ("persistent volume", kind), f"its data is in {found.data_path}", facts=facts, mend=_storage_fix(found)
+            ("persistent volume", kind), f"its data is in {found.data_path}", facts=facts, fix=_storage_fix(found)
         )
     # The topology gives a size for these two only.
-    if found.store.section in {Section.BROKER, Section.OBJECT_STORE} and promised.size_bytes and volume.size_bytes:
+    if (
+        found.store.section in {TopologySection.BROKER, TopologySection.OBJECT_STORE}
+        and promised.size_bytes
+        and volume.size_bytes
+    ):
         sizes = format_memory(promised.size_bytes), format_memory(volume.size_bytes)
         lacking = promised.size_bytes - volume.size_bytes
         fix = "Expand the PVC to the documented size, if its StorageClass allows that. A new one would start empty."
-        return row(sizes, same=lacking <= 0, severity=Severity.WARNING, extent={"bytes": max(0, lacking)}, mend=fix)
+        return row(sizes, same=lacking <= 0, severity=Severity.WARNING, extent={"bytes": max(0, lacking)}, fix=fix)
     return row(("persistent volume", "persistent volume"))
 
 
@@ -205,7 +209,7 @@ def _storage_path(server: Server) -> FieldPath:
     return server.container.path
 
 
-def _credentials(server: Server, part: Part, sides: Sides) -> Result:
+def _credentials(server: Server, part: RunningWorkload, sides: Sides) -> Result:
     """Checks that the server's passwords come from a Secret."""
     credentials = server.credentials
     passwords = [password for password in (credentials.root_password, credentials.password) if password is not None]
@@ -249,5 +253,5 @@ def _binary_log(pair: Pair, sides: Sides) -> Iterator[Result]:
         yield compared(rules.BINARY_LOG, pair.found.workload.id, "binary log", both, place=place)
 
 
-def _has_binary_log(part: Part) -> bool:
+def _has_binary_log(part: RunningWorkload) -> bool:
     return all(word.text not in _NO_BINARY_LOG for word in part.container.words)

@@ -29,10 +29,10 @@ from sim.verify.checks.doubts.failure import (
     UNTRUSTED_CERTIFICATE,
     Failure,
 )
+from sim.verify.checks.log_excerpts import error_lines
 from sim.verify.checks.subjects import FOR_A_STAND_IN, Subjects, container_named
-from sim.verify.checks.telling_lines import error_lines
 from sim.verify.events.start import Guess, Start
-from sim.verify.events.symptoms import OOM_KILLED, Kind, Symptom
+from sim.verify.events.symptoms import OOM_KILLED, Symptom, SymptomKind
 
 _OF_THE_NODES = ("this node", "node affinity", "anti-affinity", "Insufficient")
 _MAKE_SECRETS = ("ExternalSecret", "SealedSecret", "Certificate")
@@ -93,7 +93,7 @@ class Doubts:
 
     def about_symptom(self, shown: Symptom) -> Doubt | None:
         subject = shown.target
-        is_pending = shown.kind is Kind.NOT_STARTED
+        is_pending = shown.kind is SymptomKind.NOT_STARTED
         doubts = {
             shown.doubt: bool(shown.doubt),
             "that image may be available in your cluster": shown.reason in NOT_PULLED,
@@ -105,7 +105,7 @@ class Doubts:
         }
         if doubt := next(filter(doubts.get, doubts), ""):
             return Doubt(doubt)
-        if shown.kind is Kind.REQUEST:
+        if shown.kind is SymptomKind.REQUEST:
             return self.about_answer(subject, shown.log, is_client_error=False)
         if shown.reason in {OOM_KILLED, "Evicted"} or (is_pending and shown.reason != "CrashLoopBackOff"):
             return self.about(Failure(subject=subject, reason=shown.reason, message=shown.message))

@@ -24,7 +24,7 @@ OPEN_BUCKET = Rule(
     finds="Without credentials, sim can write to a bucket, or read one that the topology marks as private. Reading "
     "a bucket that is not in the topology is a warning.",
     reason="Anyone who can reach the object store can download, replace or add objects in that bucket.",
-    mend="Remove its anonymous policy (mc anonymous set none), and give clients presigned URLs.",
+    fix="Remove its anonymous policy (mc anonymous set none), and give clients presigned URLs.",
 )
 MISSING_BUCKET = Rule(
     "bucket-missing",
@@ -33,7 +33,7 @@ MISSING_BUCKET = Rule(
     "A Job succeeds without creating its buckets",
     finds="A Job that runs `mc mb` has completed, but the bucket does not exist in the running object store.",
     reason="The deployment looks successful, and the application's first upload fails with NoSuchBucket.",
-    mend="Allow its connection to the object store in the NetworkPolicies, and begin its script with set -e.",
+    fix="Allow its connection to the object store in the NetworkPolicies, and begin its script with set -e.",
 )
 
 

@@ -11,13 +11,13 @@ from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
-from sim.servers.discovered.store import Section
+from sim.servers.discovered.store import TopologySection
 from sim.stacks.probing.model import Reach
 from sim.support.wording import counted, listed
 from sim.topology.model import Topology
 from sim.verify.checks.subjects import Subjects, is_shared, not_checked
 from sim.verify.events import operations as ops
-from sim.verify.events.isolation import Canary, NothingToProbe, Probe
+from sim.verify.events.isolation import Canary, ConnectionProbe, NothingToProbe
 
 AS_WRITTEN = Rule(
     "policies-in-force",
@@ -29,7 +29,7 @@ AS_WRITTEN = Rule(
     "cluster, not by the manifests, so it is UNKNOWN and never fails.",
     reason="The API server accepts NetworkPolicies even if nothing enforces them. On such a cluster the other "
     "results of step 4 prove nothing.",
-    mend="Use a network plugin that enforces NetworkPolicy, such as Calico or Cilium. For sim's own cluster, run "
+    fix="Use a network plugin that enforces NetworkPolicy, such as Calico or Cilium. For sim's own cluster, run "
     "sim doctor.",
     can_fail=False,
 )
@@ -42,7 +42,7 @@ OWN_DATABASE = Rule(
     finds="A MySQL server accepted a connection from the gateway, from a service that does not own it, or from "
     "another namespace. This rule needs a topology.",
     reason="Only a password then separates a compromised service from the data of all the others.",
-    mend="In each database's NetworkPolicy, allow ingress only from the service that owns it.",
+    fix="In each database's NetworkPolicy, allow ingress only from the service that owns it.",
 )
 SERVICE_TO_SERVICE = Rule(
     "service-reaches-service",
@@ -54,7 +54,7 @@ SERVICE_TO_SERVICE = Rule(
     "needs a topology.",
     reason="Such calls bypass the gateway's authentication and rate limits, and let an attacker move from one "
     "service to the next.",
-    mend="In each service's NetworkPolicy, allow ingress only from the gateway and the monitoring.",
+    fix="In each service's NetworkPolicy, allow ingress only from the gateway and the monitoring.",
 )
 GATEWAY = Rule(
     "gateway-reached-from-inside",
@@ -66,7 +66,7 @@ GATEWAY = Rule(
     "needs a topology.",
     reason="Those callers bypass what the ingress controller enforces, such as TLS and rate limits, and reach every "
     "service through the gateway.",
-    mend="In the gateway's NetworkPolicy, allow ingress only from the ingress controller's namespace.",
+    fix="In the gateway's NetworkPolicy, allow ingress only from the ingress controller's namespace.",
 )
 OPEN_SERVER = Rule(
     "server-open-to-cluster",
@@ -76,7 +76,7 @@ OPEN_SERVER = Rule(
     promise="Servers are closed to other namespaces",
     finds="A database, broker, cache or object store accepted a connection from a pod in an unrelated namespace.",
     reason="Any compromised pod in the cluster can try passwords and exploits against that server.",
-    mend="Allow ingress only from its clients' pods, with a podSelector in its NetworkPolicy.",
+    fix="Allow ingress only from its clients' pods, with a podSelector in its NetworkPolicy.",
 )
 
 ARRIVES = frozenset({Reach.CONNECTED, Reach.REFUSED})
@@ -93,7 +93,7 @@ def canary_doubt(observations: Sequence[Observation]) -> str:
     return ""
 
 
-def connection_key(probe: Probe) -> str:
+def connection_key(probe: ConnectionProbe) -> str:
     """The name of its connection in a failure's ``extent``."""
     return f"{probe.source} → {probe.target}:{probe.port}"
 
@@ -102,21 +102,21 @@ def judge_isolated(
     observations: Sequence[Observation], inventory: Inventory, topology: Topology | None, parts: Mapping[str, str]
 ) -> Iterator[Result]:
     """The results of the probes. ``parts``: a workload → the name of the topology's workload whose part it plays."""
-    probes = Probe.all_in(observations)
+    probes = ConnectionProbe.all_in(observations)
     if unmeasured := _judge_not_measured(observations, probes):
         yield unmeasured
         return
     subjects = Subjects(inventory)
     shared = is_shared(observations)
     yield _judge_against_policies(probes, subjects, shared=shared)
-    by_target: dict[str, list[Probe]] = defaultdict(list)
+    by_target: dict[str, list[ConnectionProbe]] = defaultdict(list)
     for probe in probes:
         by_target[probe.target].append(probe)
     for ban in _bans(subjects, topology, parts):
         yield from ban.judge(by_target, subjects, shared=shared)
 
 
-def _judge_not_measured(observations: Sequence[Observation], probes: Sequence[Probe]) -> Result | None:
+def _judge_not_measured(observations: Sequence[Observation], probes: Sequence[ConnectionProbe]) -> Result | None:
     if doubt := canary_doubt(observations):
         return AS_WRITTEN.unknown("", f"No connection was measured: {doubt}.", origin=Origin.SIM)
     if NothingToProbe.first_in(observations):
@@ -127,7 +127,7 @@ def _judge_not_measured(observations: Sequence[Observation], probes: Sequence[Pr
     return None
 
 
-def _judge_against_policies(probes: Sequence[Probe], subjects: Subjects, *, shared: bool) -> Result:
+def _judge_against_policies(probes: Sequence[ConnectionProbe], subjects: Subjects, *, shared: bool) -> Result:
     """Whether the probes match the policies. The cluster enforces those, so the manifests are never at fault."""
     if mismatches := [probe for probe in probes if not _matches_policies(probe)]:
         evidence = [_describe_probe(probe, subjects) for probe in mismatches[:5]]
@@ -135,7 +135,7 @@ def _judge_against_policies(probes: Sequence[Probe], subjects: Subjects, *, shar
         if shared and (foreign := subjects.foreign_policy(_ends(mismatches), or_generator=False)):
             message = f"{message} {foreign} also applies, and sim does not read that kind."
             return AS_WRITTEN.unknown("", message, *evidence, **not_checked(NotChecked.NO_OPERATOR))
-        return AS_WRITTEN.unknown("", message, *evidence, origin=Origin.SIM, mend="sim doctor")
+        return AS_WRITTEN.unknown("", message, *evidence, origin=Origin.SIM, fix="sim doctor")
     opened = sum(probe.allowed for probe in probes)
     closed = len(probes) - opened
     message = f"{opened} connections are open and {closed} closed, all as the NetworkPolicies say."
@@ -143,15 +143,15 @@ def _judge_against_policies(probes: Sequence[Probe], subjects: Subjects, *, shar
     return AS_WRITTEN.passed("", message, "a canary was seen open, and then closed by a policy", numbers=numbers)
 
 
-def _matches_policies(probe: Probe) -> bool:
+def _matches_policies(probe: ConnectionProbe) -> bool:
     return probe.reach in ARRIVES if probe.allowed else probe.reach is Reach.DROPPED
 
 
-def _ends(probes: Sequence[Probe]) -> set[str]:
+def _ends(probes: Sequence[ConnectionProbe]) -> set[str]:
     return {end for probe in probes for end in (probe.source, probe.target)}
 
 
-def _describe_probe(probe: Probe, subjects: Subjects) -> str:
+def _describe_probe(probe: ConnectionProbe, subjects: Subjects) -> str:
     return f"{subjects.name(probe.source)} → {subjects.name(probe.target)}:{probe.port}: {probe.reach}"
 
 
@@ -161,11 +161,13 @@ class _Ban:
 
     rule: Rule
     targets: Sequence[str]
-    forbids: Callable[[Probe], bool]
+    forbids: Callable[[ConnectionProbe], bool]
 
-    def judge(self, by_target: Mapping[str, Sequence[Probe]], subjects: Subjects, *, shared: bool) -> Iterator[Result]:
+    def judge(
+        self, by_target: Mapping[str, Sequence[ConnectionProbe]], subjects: Subjects, *, shared: bool
+    ) -> Iterator[Result]:
         """A result for each target that nothing forbidden has reached, and one for each cause of a breach."""
-        breaches: list[Probe] = []
+        breaches: list[ConnectionProbe] = []
         for target in self.targets:
             forbidden = [probe for probe in by_target.get(target, ()) if self.forbids(probe)]
             was_missed = target not in by_target and not shared
@@ -176,18 +178,18 @@ class _Ban:
         for cause, probes in _by_cause(breaches, subjects).items():
             yield self._breach(cause, probes, subjects, shared=shared)
 
-    def _judge_not_reached(self, target: str, forbidden: Sequence[Probe], subjects: Subjects) -> Result:
+    def _judge_not_reached(self, target: str, forbidden: Sequence[ConnectionProbe], subjects: Subjects) -> Result:
         if forbidden and all(probe.reach is Reach.DROPPED for probe in forbidden):
             message = f"{counted(len(forbidden), 'forbidden connection')} tested, and none got through."
             return self.rule.passed(target, message, place=subjects.place(target))
         return self.rule.unknown(target, "It could not be probed.", place=subjects.place(target))
 
-    def _breach(self, cause: str, probes: Sequence[Probe], subjects: Subjects, *, shared: bool) -> Result:
+    def _breach(self, cause: str, probes: Sequence[ConnectionProbe], subjects: Subjects, *, shared: bool) -> Result:
         details: Details = {"place": subjects.place(cause)}
         # A generated NetworkPolicy may isolate an open workload, but cannot take back what another one admits.
         if not shared and (foreign := subjects.foreign_policy(_ends(probes), or_generator=cause in subjects.workloads)):
             message = f"Its connections are open here, but {foreign} may close them, and this cluster ignores it."
-            details["mend"] = "--context, on a cluster that enforces it."
+            details["fix"] = "--context, on a cluster that enforces it."
             return self.rule.unknown(cause, message, **details | not_checked(NotChecked.NO_OPERATOR))
         sources = subjects.names(probe.source for probe in probes)
         evidence = [_describe_probe(probe, subjects) for probe in probes[:3]]
@@ -195,23 +197,23 @@ class _Ban:
         details["extent"] = dict.fromkeys(map(connection_key, probes), 1.0)
         if cause in subjects.workloads:
             message = f"No NetworkPolicy isolates it: it is reachable from {sources}."
-            details["mend"] = f"Add a NetworkPolicy that selects its pods. {self.rule.mend}"
+            details["fix"] = f"Add a NetworkPolicy that selects its pods. {self.rule.fix}"
             return self.rule.failed(cause, message, *evidence, **details)
         message = f"It lets {sources} reach {subjects.names(probe.target for probe in probes)}."
         ports = listed(str(probe.port) for probe in probes)
         evidence.append(f"{counted(len(probes), 'connection')} in all, to ports {ports}")
-        fix = f"NetworkPolicies are additive, so no other policy can block what this one allows. {self.rule.mend}"
-        details |= {"place": subjects.place(cause, "spec", "ingress"), "mend": fix}
+        fix = f"NetworkPolicies are additive, so no other policy can block what this one allows. {self.rule.fix}"
+        details |= {"place": subjects.place(cause, "spec", "ingress"), "fix": fix}
         if policy := subjects.ids.get(cause):
             details["facts"] = Facts(policy=f"{policy.created_in}/{policy.name}")
         return self.rule.failed(cause, message, *evidence, **details)
 
 
-def _by_cause(breaches: Sequence[Probe], subjects: Subjects) -> dict[str, list[Probe]]:
+def _by_cause(breaches: Sequence[ConnectionProbe], subjects: Subjects) -> dict[str, list[ConnectionProbe]]:
     """Groups them by each policy that admits too much, or else by the workload that no policy isolates."""
     policy_ids = (policy for policy, _ in subjects.inventory.of("NetworkPolicy"))
     policies = {f"{policy.created_in}/{policy.name}": str(policy) for policy in policy_ids}
-    by_cause: dict[str, list[Probe]] = defaultdict(list)
+    by_cause: dict[str, list[ConnectionProbe]] = defaultdict(list)
     for probe in breaches:
         admitting = [policies.get(name, name) for name in probe.admitted_by]
         for cause in admitting or [probe.target]:
@@ -222,13 +224,13 @@ def _by_cause(breaches: Sequence[Probe], subjects: Subjects) -> dict[str, list[P
 def _bans(subjects: Subjects, topology: Topology | None, parts: Mapping[str, str]) -> Iterator[_Ban]:
     running = sorted(name for name, server in subjects.servers.items() if server.workload.replicas)
 
-    def is_from_a_stranger(probe: Probe) -> bool:
+    def is_from_a_stranger(probe: ConnectionProbe) -> bool:
         return probe.source == ops.STRANGER and probe.port == subjects.servers[probe.target].port
 
     if topology is None:
         yield _Ban(OPEN_SERVER, running, is_from_a_stranger)
         return
-    databases = [name for name in running if subjects.servers[name].store.section is Section.DATABASE]
+    databases = [name for name in running if subjects.servers[name].store.section is TopologySection.DATABASE]
     roles = _Roles(subjects, topology, parts)
     yield _Ban(OPEN_SERVER, [name for name in running if name not in databases], is_from_a_stranger)
     yield _Ban(OWN_DATABASE, databases, roles.is_to_a_foreign_database)
@@ -251,18 +253,18 @@ class _Roles:
         self.gateways = [name for name, part in running.items() if part == topology.gateway.name]
         self.services = {name: documented[part] for name, part in running.items() if part in documented}
 
-    def is_to_a_foreign_database(self, probe: Probe) -> bool:
+    def is_to_a_foreign_database(self, probe: ConnectionProbe) -> bool:
         is_from_a_client = probe.source in {*self.gateways, *self.services, ops.STRANGER}
         is_to_its_port = probe.port == self._servers[probe.target].port
         return is_from_a_client and is_to_its_port and not self._owns(probe.source, probe.target)
 
-    def is_an_undeclared_call(self, probe: Probe) -> bool:
+    def is_an_undeclared_call(self, probe: ConnectionProbe) -> bool:
         if probe.source not in self.services:
             return False
         declared = {self._topology.services[key].name for key in self.services[probe.source].depends_on}
         return self.services[probe.target].name not in declared
 
-    def is_from_inside(self, probe: Probe) -> bool:
+    def is_from_inside(self, probe: ConnectionProbe) -> bool:
         return probe.source in {*self.services, *self._servers, ops.STRANGER}
 
     def _owns(self, source: str, database: str) -> bool:

@@ -33,7 +33,7 @@ UNREACHABLE = Rule(
     "or a similar Service, and for a variable from `envFrom` that the container may not use. Hosts outside the "
     "cluster or in `hostAliases`, the variables of Jobs, and UDP ports are not tested.",
     reason="The pod can be Ready and still fail every request that needs that host.",
-    mend="Correct the Service's name, namespace or port in the variable, or allow the connection and DNS in the "
+    fix="Correct the Service's name, namespace or port in the variable, or allow the connection and DNS in the "
     "NetworkPolicies.",
 )
 ASPECTS = {
@@ -198,7 +198,7 @@ def _unreached(subject: str, diagnosis: _Diagnosis, hosts: Sequence[HostReferenc
         message = f"{variable} ({listed(map(_address, hosts))}): {diagnosis.what}."
         facts = Facts(problem=diagnosis.problem, variable=variable, host=min(host.host for host in hosts))
     evidence = f"tested from {listed(host.workload.name for host in hosts)}"
-    details: Details = {"place": _place(first, subjects), "mend": diagnosis.fix, "facts": facts}
+    details: Details = {"place": _place(first, subjects), "fix": diagnosis.fix, "facts": facts}
     if diagnosis.not_checked:
         details |= not_checked(diagnosis.not_checked)
     if diagnosis.problem is None:

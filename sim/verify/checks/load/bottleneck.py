@@ -9,7 +9,7 @@ from enum import StrEnum
 from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.load.stages import has_errors, has_held, has_killed, is_behind, is_slowing, overloads
 from sim.verify.checks.predicted.memory import mebibytes
-from sim.verify.events.application_load import Climb, ContainerUse, Restart, Stage
+from sim.verify.events.application_load import Climb, ContainerRestart, ContainerUse, Stage
 from sim.verify.events.symptoms import OOM_KILLED
 
 _NEARLY_ALL = 0.8
@@ -22,7 +22,7 @@ FAILS_REQUESTS_S = 3
 """With no core free for so long, requests and probes may time out."""
 
 
-class Limit(StrEnum):
+class LimitingResource(StrEnum):
     CPU = "cpu-limit"
     MEMORY = "memory-limit"
     CONNECTIONS = "connections"
@@ -37,25 +37,25 @@ class Limit(StrEnum):
 class Bottleneck:
     """``what`` is a clause, such as "web reached its CPU limit of 100m"."""
 
-    limit: Limit
+    limit: LimitingResource
     what: str
     fix: str = ""
 
     @property
     def is_of_the_rig(self) -> bool:
-        return self.limit in {Limit.MACHINE, Limit.NONE}
+        return self.limit in {LimitingResource.MACHINE, LimitingResource.NONE}
 
 
-def bottleneck_of(climb: Climb, restarts: Sequence[Restart] = ()) -> Bottleneck:
+def bottleneck_of(climb: Climb, restarts: Sequence[ContainerRestart] = ()) -> Bottleneck:
     """The lowest stage that shows a cause decides."""
     too_high = overloads(climb.stages)
     if not too_high:
-        return Bottleneck(Limit.NONE, "sim sent no more")
+        return Bottleneck(LimitingResource.NONE, "sim sent no more")
     causes = (bottleneck_in(stage, climb, restarts) for stage in too_high)
     return next(filter(None, causes), None) or _in_the_application(too_high[0], climb)
 
 
-def bottleneck_in(stage: Stage, climb: Climb, restarts: Sequence[Restart] = ()) -> Bottleneck | None:
+def bottleneck_in(stage: Stage, climb: Climb, restarts: Sequence[ContainerRestart] = ()) -> Bottleneck | None:
     """A busy machine lets requests pile up, which then take memory and connections. So it comes before those."""
     return (
         _refusals(stage)
@@ -79,7 +79,9 @@ def _container(use: ContainerUse) -> str:
 
 def _refusals(stage: Stage) -> Bottleneck | None:
     if has_errors(stage) and 2 * stage.turned_away > stage.failed:
-        return Bottleneck(Limit.REFUSALS, "it turned sim's one user away", "Raise its rate limit for this test.")
+        return Bottleneck(
+            LimitingResource.REFUSALS, "it turned sim's one user away", "Raise its rate limit for this test."
+        )
     return None
 
 
@@ -102,7 +104,7 @@ def _cpu_limit(stage: Stage, climb: Climb) -> Bottleneck | None:
 def _at_its_cpu_limit(suspects: Sequence[ContainerUse], climb: Climb) -> Bottleneck:
     use = max(suspects, key=lambda use: (use.workload == climb.target, use.throttled_share))
     what = f"{_container(use)} reached its CPU limit of {use.limit_cores * 1000:.0f}m"
-    return Bottleneck(Limit.CPU, what, f"Raise resources.limits.cpu of {_container(use)}.")
+    return Bottleneck(LimitingResource.CPU, what, f"Raise resources.limits.cpu of {_container(use)}.")
 
 
 def _rig(stage: Stage, climb: Climb) -> Bottleneck | None:
@@ -111,14 +113,14 @@ def _rig(stage: Stage, climb: Climb) -> Bottleneck | None:
         return None
     is_full = stage.machine_share >= _BUSY_MACHINE_SHARE or stage.generator_cores >= _BUSY_GENERATOR_CORES
     if is_full and not _has_failed_while_idle(stage, climb):
-        return Bottleneck(Limit.MACHINE, "this machine had no CPU left")
+        return Bottleneck(LimitingResource.MACHINE, "this machine had no CPU left")
     delay_s = max(stage.queue_delay_s, stage.last_median_s - stage.usual_median_s)
     if shortage := shortage_in(stage, max(delay_s, FAILS_REQUESTS_S) if has_errors(stage) else delay_s):
-        return Bottleneck(Limit.MACHINE, f"this machine was busy: {shortage}")
+        return Bottleneck(LimitingResource.MACHINE, f"this machine was busy: {shortage}")
     if climb.is_serial and is_slowing(stage):
-        return Bottleneck(Limit.NONE, "sim's one user could not write faster")
+        return Bottleneck(LimitingResource.NONE, "sim's one user could not write faster")
     if not stage.containers and not is_behind(stage) and not has_errors(stage):
-        return Bottleneck(Limit.NONE, "requests waited, perhaps in the API server's port-forward")
+        return Bottleneck(LimitingResource.NONE, "requests waited, perhaps in the API server's port-forward")
     return None
 
 
@@ -137,7 +139,7 @@ def _cores_used(stage: Stage) -> float:
     return sum(use.cores for use in stage.containers)
 
 
-def _oom_kill(stage: Stage, restarts: Sequence[Restart]) -> Bottleneck | None:
+def _oom_kill(stage: Stage, restarts: Sequence[ContainerRestart]) -> Bottleneck | None:
     killed = {(restart.workload, restart.container) for restart in restarts if restart.reason == OOM_KILLED}
     for use in stage.containers:
         if use.oom_kills or (use.has_ended and (use.workload, use.container) in killed):
@@ -152,9 +154,9 @@ def _full_memory(stage: Stage) -> Bottleneck | None:
 
 def _memory_limit(use: ContainerUse) -> Bottleneck:
     if not use.limit_bytes:
-        return Bottleneck(Limit.MACHINE, "this machine had no memory left")
+        return Bottleneck(LimitingResource.MACHINE, "this machine had no memory left")
     what = f"{_container(use)} reached its memory limit of {mebibytes(use.limit_bytes)}"
-    return Bottleneck(Limit.MEMORY, what, f"Raise resources.limits.memory of {_container(use)}.")
+    return Bottleneck(LimitingResource.MEMORY, what, f"Raise resources.limits.memory of {_container(use)}.")
 
 
 def _connections(stage: Stage) -> Bottleneck | None:
@@ -166,14 +168,18 @@ def _connections(stage: Stage) -> Bottleneck | None:
     if not stage.log and not (has_errors(stage) and use.connections >= _NEARLY_ALL * use.max_connections):
         return None
     name = _name(use.workload)
-    return Bottleneck(Limit.CONNECTIONS, f"{name} ran out of connections", f"Let {name} accept more, or pool them.")
+    return Bottleneck(
+        LimitingResource.CONNECTIONS, f"{name} ran out of connections", f"Let {name} accept more, or pool them."
+    )
 
 
 def _worker(stage: Stage, climb: Climb) -> Bottleneck | None:
     if not is_behind(stage):
         return None
     names = " or ".join(map(_name, climb.workers or (climb.target,)))
-    return Bottleneck(Limit.WORKER, f"{names} fell behind its queue", f"Let {names} work on more jobs at once.")
+    return Bottleneck(
+        LimitingResource.WORKER, f"{names} fell behind its queue", f"Let {names} work on more jobs at once."
+    )
 
 
 def _in_the_application(stage: Stage, climb: Climb) -> Bottleneck:
@@ -187,8 +193,10 @@ def _in_the_application(stage: Stage, climb: Climb) -> Bottleneck:
     symptom = f"requests {'failed' if has_errors(stage) else 'waited'}"
     inside = f"the threads, pools and locks of {_name(climb.target)}"
     if not throttled:
-        return Bottleneck(Limit.APPLICATION, f"{symptom}, below every limit that sim reads", f"Look at {inside}.")
+        return Bottleneck(
+            LimitingResource.APPLICATION, f"{symptom}, below every limit that sim reads", f"Look at {inside}."
+        )
     name = _container(max(throttled, key=lambda use: use.throttled_share))
     what = f"{symptom}, and {name} was at its CPU limit, as it was at a low rate"
     fix = f"If the requests need {name}, raise its resources.limits.cpu. Otherwise look at {inside}."
-    return Bottleneck(Limit.APPLICATION, what, fix)
+    return Bottleneck(LimitingResource.APPLICATION, what, fix)

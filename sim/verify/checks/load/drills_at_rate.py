@@ -30,7 +30,7 @@ CAPACITY_LOST = Rule(
     "pods that need not have shared a node. An application that stays down after the load is always an error.",
     reason="The other pods get the traffic of those that are replaced. They fall behind and fail their probes, which "
     "leaves still fewer.",
-    mend="Add replicas until the others carry that rate without the pods that are replaced.",
+    fix="Add replicas until the others carry that rate without the pods that are replaced.",
 )
 _DURING = {"rollout": "a rollout", "drain": "a drain", "delete": "the loss of a pod"}
 _KEEP_ALL_PODS = "Set strategy.rollingUpdate.maxUnavailable: 0, or add replicas."
@@ -119,14 +119,14 @@ def _judge(drill: DrillAtRate, stage: Stage, subjects: Subjects, details: Detail
         if excuse := _excuse(drill, stage):
             details |= {"origin": Origin.SIM, "not_checked": excuse.reason, "shortage": excuse.shortage}
             return CAPACITY_LOST.unknown(subject, f"{message[:-1]}, but {excuse.why}.", *evidence, **details)
-        return CAPACITY_LOST.failed(subject, message, *evidence, **details | {"mend": _fix(drill, fewer)})
+        return CAPACITY_LOST.failed(subject, message, *evidence, **details | {"fix": _fix(drill, fewer)})
     if fewer and (carried_per_s := _carried_by_fewest_per_s(drill)) is not None:
         less = (
             f"A rollout leaves it {_ready(fewer[0])}, which carry {rounded(carried_per_s)} a second of {drill.label}"
             f" instead of {rounded(drill.held_per_s)} or more."
         )
         details["numbers"] = {**details["numbers"], "carried_per_s": carried_per_s}
-        return CAPACITY_LOST.failed(subject, less, message, _asked(drill), **details | {"mend": _KEEP_ALL_PODS})
+        return CAPACITY_LOST.failed(subject, less, message, _asked(drill), **details | {"fix": _KEEP_ALL_PODS})
     if drill.objective and stage.acknowledged < MIN_ANSWERS:
         return CAPACITY_LOST.unknown(subject, f"{message} That is too little load.", *evidence, **details)
     return CAPACITY_LOST.passed(subject, message, *evidence, **details)
@@ -172,4 +172,4 @@ def _ready(pods: Pods) -> str:
 def _fix(drill: DrillAtRate, fewer: Sequence[Pods]) -> str:
     if not fewer:
         return _HAND_OVER
-    return {"rollout": _KEEP_ALL_PODS, "drain": _SPREAD}.get(drill.option, CAPACITY_LOST.mend)
+    return {"rollout": _KEEP_ALL_PODS, "drain": _SPREAD}.get(drill.option, CAPACITY_LOST.fix)

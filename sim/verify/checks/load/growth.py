@@ -23,7 +23,7 @@ GROWS = Rule(
     finds="A container's memory, heap, open files, connections or volume grows steadily up to the last of step 6's "
     "batches, by more than the written data or a lazy garbage collector explains.",
     reason="It passes every short test, and fails after hours or days, on all pods at about the same time.",
-    mend="Release it after each request, or bound the cache. To reach a high bound, set load.soak_s in sim.toml.",
+    fix="Release it after each request, or bound the cache. To reach a high bound, set load.soak_s in sim.toml.",
 )
 MIN_BATCHES = 6
 _WINDOWS = 4
@@ -131,7 +131,7 @@ def _judge_workload(growth: Growth, details: Details) -> Iterator[Result]:
             f"Its memory grew by {_amount(unclear[-1].grown, gauge)} in {requests} requests, which the garbage"
             f" collector of {gauge.runtime} may still free."
         )
-        details["mend"] = "For a verdict, set load = {soak_s = 600} in sim.toml."
+        details["fix"] = "For a verdict, set load = {soak_s = 600} in sim.toml."
         yield GROWS.unknown(growth.target, message, **details | not_checked(NotChecked.TOO_LONG))
     else:
         yield GROWS.passed(growth.target, f"No leak showed in {requests} requests.", growth.message, **details)

@@ -16,10 +16,10 @@ from sim.support.wording import counted
 from sim.verdict import Status
 from sim.verify.checks.contention import shortage_in, undecided_by
 from sim.verify.checks.fast import MIN_ANSWERS, SLOW_SERVICE, objective_text
-from sim.verify.checks.load.bottleneck import Bottleneck, Limit, bottleneck_in, bottleneck_of
+from sim.verify.checks.load.bottleneck import Bottleneck, LimitingResource, bottleneck_in, bottleneck_of
 from sim.verify.checks.load.stages import highest_held, is_behind, meets, overloads, rounded
 from sim.verify.checks.subjects import Subjects, container_named, last_error_line, not_checked
-from sim.verify.events.application_load import AfterLoad, BatchErrors, Climb, Restart, Stage, WriteCount
+from sim.verify.events.application_load import AfterLoad, BatchErrors, Climb, ContainerRestart, Stage, WriteCount
 from sim.verify.events.symptoms import OOM_KILLED
 
 NOT_SURVIVED = Rule(
@@ -31,7 +31,7 @@ NOT_SURVIVED = Rule(
     finds="After step 6's load, an acknowledged write is lost or stuck, or the application still fails 60 s later. "
     "Slow answers and refusals under the load are fine; a failure with one request at a time is a warning.",
     reason="A peak of a few seconds loses work, or becomes an outage that lasts until somebody restarts the pods.",
-    mend="Release connections and locks on every path, also after an error, and refuse what it cannot take.",
+    fix="Release connections and locks on every path, also after an error, and refuse what it cannot take.",
 )
 RESTARTS = Rule(
     "restarts-under-load",
@@ -42,7 +42,7 @@ RESTARTS = Rule(
     finds="Under step 6's load a container or one of its processes is OOMKilled, fails its liveness probe, or exits. "
     "It is an error at or below the rate of the objective, and no finding if this machine gave out first.",
     reason="Each pod that restarts leaves more load to the others, which then restart too.",
-    mend="Limit the requests that it works on at once, and free what each one takes.",
+    fix="Limit the requests that it works on at once, and free what each one takes.",
 )
 BATCHES = "batches"
 """In place of a flow's name: all flows, with one request of each at a time."""
@@ -97,11 +97,11 @@ def stage_text(stage: Stage) -> str:
     return f"{rounded(stage.rate_per_s)} a second for {stage.duration_s:.0f} s: {', '.join(parts)}"
 
 
-def how_it_ended(restart: Restart) -> str:
+def how_it_ended(restart: ContainerRestart) -> str:
     return _HOW_IT_ENDED.get(restart.reason, f"ended ({restart.reason})")
 
 
-def _restarted(restart: Restart, when: str, aspect: str, subjects: Subjects) -> Result:
+def _restarted(restart: ContainerRestart, when: str, aspect: str, subjects: Subjects) -> Result:
     container = container_named(subjects.workloads[restart.workload], restart.container)
     return RESTARTS.failed(
         restart.workload,
@@ -109,7 +109,7 @@ def _restarted(restart: Restart, when: str, aspect: str, subjects: Subjects) -> 
         *last_error_line(restart.log),
         aspect=f"{aspect}, {restart.container}",
         place=subjects.place(restart.workload, *(container.path if container else ())),
-        mend=_FIXES.get(restart.reason, RESTARTS.mend),
+        fix=_FIXES.get(restart.reason, RESTARTS.fix),
     )
 
 
@@ -120,7 +120,7 @@ class _Flow:
     subjects: Subjects
 
     @property
-    def _restarts(self) -> Sequence[Restart]:
+    def _restarts(self) -> Sequence[ContainerRestart]:
         return self.after.restarts if self.after else ()
 
     @property
@@ -158,9 +158,9 @@ class _Flow:
     def _why_no_rate_held(self) -> Details:
         """Without a known limit that was reached, the UNKNOWN counts."""
         limit = self._bottleneck.limit
-        if limit is Limit.APPLICATION and not self._restarts:
+        if limit is LimitingResource.APPLICATION and not self._restarts:
             return {}
-        reasons = {Limit.MACHINE: NotChecked.MACHINE, Limit.REFUSALS: NotChecked.ONE_USER}
+        reasons = {LimitingResource.MACHINE: NotChecked.MACHINE, LimitingResource.REFUSALS: NotChecked.ONE_USER}
         return {"not_checked": reasons.get(limit, NotChecked.NO_OBJECTIVE)}
 
     def _without_load(self) -> Result:
@@ -178,7 +178,7 @@ class _Flow:
         message = f"It still failed {after.waited_s:.0f} s after the load had ended: {after.message}."
         evidence = [capacity, *last_error_line(after.log)]
         if after.may_be_broken:
-            details["mend"] = "If that answer means a quota, raise it for this test. Otherwise read the quoted log."
+            details["fix"] = "If that answer means a quota, raise it for this test. Otherwise read the quoted log."
             return NOT_SURVIVED.unknown(after.target, message, *evidence, **details)
         if after.was_turned_away:
             return NOT_SURVIVED.unknown(after.target, message, *evidence, **details | not_checked(NotChecked.ONE_USER))
@@ -204,7 +204,7 @@ class _Flow:
             f"{count} of {writes.examined} acknowledged writes of {climb.flow} were {fate} at up to {peak} a second."
         )
         details["numbers"] = {**details.get("numbers", {}), "acknowledged": writes.examined, "lost": writes.lost}
-        details["mend"] = _KEEP_WRITES if writes.lost else NOT_SURVIVED.mend
+        details["fix"] = _KEEP_WRITES if writes.lost else NOT_SURVIVED.fix
         return NOT_SURVIVED.failed(climb.target, message, *writes.evidence.splitlines(), capacity, **details)
 
     def judge_restarts(self) -> Iterator[Result]:
@@ -218,7 +218,7 @@ class _Flow:
             is_within_objective = objective and (
                 stage.is_for_objective or stage.rate_per_s <= (objective.rate_per_s or 0)
             )
-            if self._bottleneck.limit is Limit.MACHINE:
+            if self._bottleneck.limit is LimitingResource.MACHINE:
                 evidence = (*result.evidence, self._bottleneck.what)
                 reason = None if is_within_objective else NotChecked.MACHINE
                 yield replace(result, status=Status.UNKNOWN, not_checked=reason, origin=Origin.SIM, evidence=evidence)
@@ -229,7 +229,7 @@ class _Flow:
             else:
                 yield result
 
-    def _stage_of(self, restart: Restart) -> Stage:
+    def _stage_of(self, restart: ContainerRestart) -> Stage:
         """The lowest in which it was seen to end. A probe's kill may come after the highest."""
         by_rate = sorted(self.climb.stages, key=lambda stage: stage.rate_per_s)
         for stage in by_rate:
@@ -249,13 +249,13 @@ class _Flow:
         asked = f"objective: {rounded(wanted_per_s)} a second, {objective_text(objective)}"
         if meets(stage, objective):
             if stage.rate_per_s < wanted_per_s or stage.acknowledged < MIN_ANSWERS:
-                details["mend"] = "Raise load.max_rate_per_s in sim.toml, or set the objective's rate_per_s."
+                details["fix"] = "Raise load.max_rate_per_s in sim.toml, or set the objective's rate_per_s."
                 return SLOW_SERVICE.unknown(climb.target, f"{message} That is too little load.", asked, **details)
             return SLOW_SERVICE.passed(climb.target, message, asked, **details)
         cause = bottleneck_in(stage, climb, self._restarts)
         evidence = list(filter(None, (asked, cause.what if cause else "", stage.message)))
-        details["mend"] = cause.fix if cause else SLOW_SERVICE.mend
-        if cause and (cause.is_of_the_rig or cause.limit is Limit.REFUSALS):
+        details["fix"] = cause.fix if cause else SLOW_SERVICE.fix
+        if cause and (cause.is_of_the_rig or cause.limit is LimitingResource.REFUSALS):
             details |= {"origin": Origin.SIM, "shortage": shortage_in(stage)}
             return SLOW_SERVICE.unknown(climb.target, message, *evidence, **details)
         return SLOW_SERVICE.failed(climb.target, message, *evidence, **details)

@@ -20,7 +20,7 @@ DEFAULT_ASSUMED = Rule(
     "no `replicaSet`. The drills then write as most libraries would.",
     reason="Some libraries have a weaker default. For those, a PASS of the drills says nothing about the "
     "application's own writes.",
-    mend="Check the library's default, and state the setting in the client's variables.",
+    fix="Check the library's default, and state the setting in the client's variables.",
 )
 
 
@@ -36,6 +36,6 @@ def assumed_defaults(inventory: Inventory) -> Iterator[Result]:
                 server.workload.id,
                 f"for {listed(names)}, sim assumes {assumption.what}",
                 place=inventory.locate(server.workload.id),
-                mend=assumption.fix,
+                fix=assumption.fix,
                 facts=Facts.about(*names, replicas_of=[server.workload.id]),
             )

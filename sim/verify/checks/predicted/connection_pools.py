@@ -32,7 +32,7 @@ POOLS_EXCEED_LIMIT = Rule(
     "YAML, `.properties` and `.env` files, but not from images. The server's host must be in a variable. No drill "
     "measures this.",
     reason='New pods get "too many connections" exactly when the load is highest and the HPA has scaled up.',
-    mend="Lower the pool size, raise max_connections, or add a pooler such as PgBouncer or ProxySQL.",
+    fix="Lower the pool size, raise max_connections, or add a pooler such as PgBouncer or ProxySQL.",
 )
 
 """The field of each kind of autoscaler, and its default."""
@@ -134,7 +134,7 @@ def _judged(demands: Sequence[_Demand], limit: ConnectionLimit, inventory: Inven
     message = f"pools open up to {addition} connections > {accepted}"
     if limit.is_default and (server.has_unread_settings or _mentions(server, limit.setting)):
         return _unknown(subject, "sim could not read all settings of its server", message, details)
-    details["mend"] = f"Lower {pool.variable}, raise {limit.setting} above {in_rollout}, or put a pooler in between."
+    details["fix"] = f"Lower {pool.variable}, raise {limit.setting} above {in_rollout}, or put a pooler in between."
     details["extent"] = {"connections": total - capacity}
     return POOLS_EXCEED_LIMIT.failed(subject, message, *evidence, **details)
 

@@ -23,7 +23,7 @@ EVICTED_FIRST = Rule(
     "limit. The defaults of a LimitRange count. All such servers are one finding.",
     reason="One large request can fill the node. The kubelet and the kernel then begin with pods that use more than "
     "they have requested.",
-    mend="Set resources.requests.memory on the database, and resources.limits.memory on the applications.",
+    fix="Set resources.requests.memory on the database, and resources.limits.memory on the applications.",
 )
 
 

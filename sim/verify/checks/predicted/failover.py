@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from sim.facts import Facts
-from sim.manifests.discover.clusters import Cluster, clusters_of
+from sim.manifests.discover.clusters import ServerCluster, clusters_of
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result, Rule, Severity, Step
 
@@ -20,7 +20,7 @@ NO_FAILOVER = Rule(
     "180 s.",
     reason="The replicas are running, but all writes fail until the primary returns or somebody promotes a replica "
     "by hand.",
-    mend="Run three Sentinels or more with a majority as their quorum, and a connected replica that they can promote.",
+    fix="Run three Sentinels or more with a majority as their quorum, and a connected replica that they can promote.",
 )
 
 
@@ -31,7 +31,7 @@ def predict_failover(inventory: Inventory) -> Iterator[Result]:
             yield from _too_few_monitors(cluster, inventory)
 
 
-def _too_few_monitors(cluster: Cluster, inventory: Inventory) -> Iterator[Result]:
+def _too_few_monitors(cluster: ServerCluster, inventory: Inventory) -> Iterator[Result]:
     """A failure if fewer monitors outlast the primary's pod than a failover takes: the quorum, and a majority."""
     workloads = [watcher.workload for watcher in cluster.watchers]
     monitors = sum(workload.replicas for workload in workloads)
@@ -50,6 +50,6 @@ def _too_few_monitors(cluster: Cluster, inventory: Inventory) -> Iterator[Result
         cluster.server.workload.id,
         f"a failover needs {needed} {title}s to agree, and {available}",
         place=inventory.locate(most_lenient.workload.id, *most_lenient.container.path),
-        mend=f"Run three {title}s or more, with a quorum that is a majority of them: 2 of 3.",
+        fix=f"Run three {title}s or more, with a quorum that is a majority of them: 2 of 3.",
         facts=Facts.about(needed, left, monitors, replicas_of=[workload.id for workload in workloads]),
     )

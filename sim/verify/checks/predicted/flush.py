@@ -22,7 +22,7 @@ UNSAFE_FLUSH = Rule(
     "MinIO; it is critical for `fsync=off`.",
     reason="A pod restart does not show this, because the page cache survives. When a node crashes, committed "
     "writes are lost, or the data files are corrupted.",
-    mend="Set innodb_flush_log_at_trx_commit=1 and sync_binlog=1, fsync=on and synchronous_commit=on, or "
+    fix="Set innodb_flush_log_at_trx_commit=1 and sync_binlog=1, fsync=on and synchronous_commit=on, or "
     "appendfsync always.",
 )
 
@@ -57,4 +57,4 @@ def fix_details(server: Server, risks: Sequence[Unsynced], inventory: Inventory)
     facts = Facts(server=server.store.title, problem=Problem.WRITES_BUFFERED if risks[0].is_buffered else None)
     if server.store.ledger:
         facts = replace(facts, entries=server.store.ledger.entries)
-    return {"place": place, "mend": " ".join(risk.fix for risk in risks), "facts": facts}
+    return {"place": place, "fix": " ".join(risk.fix for risk in risks), "facts": facts}

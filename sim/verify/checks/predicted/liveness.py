@@ -25,7 +25,7 @@ CASCADE = Rule(
     "error if the probe restarts pods during the `outage` or `hang` drill.",
     reason="A restart does not bring the dependency back. All replicas go down together, and CrashLoopBackOff keeps "
     "them down after the dependency has recovered.",
-    mend="Let the livenessProbe check only the process itself, and give calls to other servers a short timeout.",
+    fix="Let the livenessProbe check only the process itself, and give calls to other servers a short timeout.",
 )
 # Spring Boot's sum of all health indicators, and paths that are made for readiness. Its own readiness group has none.
 _CHECKS_DEPENDENCIES = re.compile(r".*/actuator/health/?|(?!.*/actuator/).*/(?:ready|readyz|readiness)/?")

@@ -25,7 +25,7 @@ LOG_FILLS_VOLUME = Rule(
     "at 2 kB a second within their retention period. No drill measures this.",
     reason="On a full volume the server accepts no writes, and may not start again. That happens weeks after the "
     "deployment.",
-    mend="Lower the log's retention, such as binlog_expire_logs_seconds or max_wal_size, or request a larger PVC.",
+    fix="Lower the log's retention, such as binlog_expire_logs_seconds or max_wal_size, or request a larger PVC.",
 )
 _LIGHT_LOAD_BYTES_PER_S = 2000
 """About five small commits a second. The real load is not in the manifests, so only a volume that this fills counts."""
@@ -60,7 +60,7 @@ def _judged(server: Server, log: KeptLog, volume_bytes: int, inventory: Inventor
     if server.has_unread_settings:
         details |= not_checked(NotChecked.NO_ACCESS)
         return LOG_FILLS_VOLUME.unknown(subject, "sim could not read all of its settings", message, **details)
-    details["mend"] = f"{log.fix}, or request a larger PVC."
+    details["fix"] = f"{log.fix}, or request a larger PVC."
     return LOG_FILLS_VOLUME.failed(subject, message, *evidence, **details)
 
 

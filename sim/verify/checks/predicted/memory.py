@@ -22,7 +22,7 @@ OUTGROWS_LIMIT = Rule(
     "it; being OOMKilled is an error if it has an eviction policy.",
     reason="Redis does not know its container's limit. It grows until the kernel kills it, and all of the cache's "
     "traffic hits the database at once.",
-    mend="Set maxmemory well below resources.limits.memory. Unless any key may be lost, keep maxmemory-policy "
+    fix="Set maxmemory well below resources.limits.memory. Unless any key may be lost, keep maxmemory-policy "
     "noeviction: eviction drops jobs and sessions too.",
 )
 _LIMIT = ("resources", "limits", "memory")
@@ -85,4 +85,4 @@ def fix_details(server: Server, bound: MemoryBound, limit_bytes: int, inventory:
     """The place and the advice of a failure."""
     advised_bytes = _ADVISED_SHARE * min(limit_bytes, bound.size_bytes or limit_bytes)
     place = inventory.locate(server.workload.id, *server.container.path, *_LIMIT)
-    return {"place": place, "mend": bound.fix.format(max(1, int(advised_bytes / _MIB)))}
+    return {"place": place, "fix": bound.fix.format(max(1, int(advised_bytes / _MIB)))}

@@ -20,7 +20,7 @@ START_DEADLOCK = Rule(
     "node. It is an error if the StatefulSet does not recover from the `full-stop` drill.",
     reason="The first pod waits for its peers, and Kubernetes does not create them until it is Ready. After a "
     "cluster-wide outage the server never starts again.",
-    mend="Set podManagementPolicy to Parallel. It is immutable, so first delete the StatefulSet with --cascade=orphan.",
+    fix="Set podManagementPolicy to Parallel. It is immutable, so first delete the StatefulSet with --cascade=orphan.",
 )
 
 

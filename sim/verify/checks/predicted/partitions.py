@@ -19,7 +19,7 @@ SPLIT_BRAIN = Rule(
     "is an error if a replicated server stays split after the `partition` drill or a failover.",
     reason="Both halves accept writes and look healthy. Clients see different data, and one half's writes are "
     "discarded when they are joined.",
-    mend="For RabbitMQ, set cluster_partition_handling = pause_minority on three nodes. Have a former primary "
+    fix="For RabbitMQ, set cluster_partition_handling = pause_minority on three nodes. Have a former primary "
     "rejoin as a replica.",
 )
 
@@ -32,6 +32,6 @@ def predict_partitions(inventory: Inventory) -> Iterator[Result]:
                 server.workload.id,
                 f"{setting}: after a network partition its halves go on as separate servers",
                 place=inventory.locate(server.workload.id, *server.container.path),
-                mend=clustering.split_fix,
+                fix=clustering.split_fix,
                 facts=Facts.about(setting),
             )

@@ -19,7 +19,7 @@ ON_ONE_NODE = Rule(
     "if step 5 finds one on the running broker.",
     reason="Clustering alone does not replicate messages. While that node is down, the queue can be neither "
     "published to nor consumed.",
-    mend="Declare it with x-queue-type: quorum, or set the virtual host's default_queue_type to quorum.",
+    fix="Declare it with x-queue-type: quorum, or set the virtual host's default_queue_type to quorum.",
 )
 NOT_DURABLE = Rule(
     "queue-not-durable",
@@ -30,7 +30,7 @@ NOT_DURABLE = Rule(
     finds="A RabbitMQ queue is declared with `durable: false`, in the broker's definitions (step 1) or on the "
     "running broker (step 5).",
     reason="A broker restart deletes the queue and its messages, even persistent ones on a PVC.",
-    mend="Declare it with durable: true, and in a cluster with x-queue-type: quorum. Accept this finding if its "
+    fix="Declare it with durable: true, and in a cluster with x-queue-type: quorum. Accept this finding if its "
     "messages may be lost.",
 )
 
@@ -50,5 +50,5 @@ def predict_queues(inventory: Inventory) -> Iterator[Result]:
             elif subject in clusters and not queue.is_replicated:
                 message = f"its definitions have the {queue.type} queue {queue.label}, which nothing replicates"
                 yield ON_ONE_NODE.failed(
-                    subject, message, **details | {"mend": queues.fix, "facts": Facts.about(queue.type)}
+                    subject, message, **details | {"fix": queues.fix, "facts": Facts.about(queue.type)}
                 )

@@ -21,7 +21,7 @@ EARLY_TRAFFIC = Rule(
     finds="Step 1 warns of an application with several replicas that has no readiness probe, but a liveness probe that "
     "waits 10 s or more. It is an error if requests to a new, Ready pod fail in a drill; with one replica, a warning.",
     reason="Each rollout sends requests to pods that are still starting, and stops the old pods meanwhile.",
-    mend="Add a readinessProbe that passes only once the application can serve requests.",
+    fix="Add a readinessProbe that passes only once the application can serve requests.",
 )
 PROBE_MISSING = Rule(
     "readiness-probe-missing",
@@ -33,7 +33,7 @@ PROBE_MISSING = Rule(
     "readiness gate. A server with a single pod is left out: no other pod could answer in its place.",
     reason="A pod is Ready as soon as its process starts. The Service sends it requests before it listens, and a "
     "rollout replaces working pods with ones that never do.",
-    mend="Add a readinessProbe on the port that the Service targets: httpGet on a health path, or else tcpSocket.",
+    fix="Add a readinessProbe on the port that the Service targets: httpGet on a health path, or else tcpSocket.",
 )
 _SLOW_START_THRESHOLD_S = 10
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from sim.facts import Facts
-from sim.manifests.discover.clusters import Cluster, Written, clusters_of, writers_to
+from sim.manifests.discover.clusters import ServerCluster, Written, clusters_of, writers_to
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result, Rule, Severity, Step
 
@@ -19,7 +19,7 @@ WRITES_TO_REPLICAS = Rule(
     "if writes through that Service are rejected in step 5.",
     reason="The Service picks a pod for each connection, so writes fail at random, depending on where a client has "
     "connected.",
-    mend="Let the Service select only the primary. If these clients only read, say so in its name, as in NAME-read.",
+    fix="Let the Service select only the primary. If these clients only read, say so in its name, as in NAME-read.",
 )
 
 
@@ -39,17 +39,17 @@ def predict_replica_writes(inventory: Inventory) -> Iterator[Result]:
                     f"it selects the primary of {cluster.server.workload.name} and its replicas, which take no writes",
                     f"used by {', '.join(written.clients)}",
                     place=inventory.locate(written.service.id, "spec", "selector"),
-                    mend=cluster.server.store.clustering.client_fix or WRITES_TO_REPLICAS.mend,
+                    fix=cluster.server.store.clustering.client_fix or WRITES_TO_REPLICAS.fix,
                     facts=Facts.about(cluster.server.workload.name),
                 )
 
 
-def _may_lead_to_primary(written: Written, cluster: Cluster) -> bool:
+def _may_lead_to_primary(written: Written, cluster: ServerCluster) -> bool:
     """Whether its Service selects the primary, or no template: then a controller may move a label to that pod."""
     return not written.service.workloads or cluster.server.workload in written.service.workloads
 
 
-def _is_mixed(written: Written, cluster: Cluster) -> bool:
+def _is_mixed(written: Written, cluster: ServerCluster) -> bool:
     """Whether its Service selects both the primary and replicas."""
     selected = written.service.workloads
     has_replicas = cluster.has_own_replicas or any(follower.workload in selected for follower in cluster.followers)

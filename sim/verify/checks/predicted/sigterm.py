@@ -21,7 +21,7 @@ IGNORES_SIGTERM = Rule(
     "container that was killed at the end of its grace period.",
     reason="Every stop takes the whole `terminationGracePeriodSeconds` and ends with SIGKILL, so the application "
     "never finishes or saves its work.",
-    mend="Start the application with exec, so that it is PID 1, and have it shut down on SIGTERM.",
+    fix="Start the application with exec, so that it is PID 1, and have it shut down on SIGTERM.",
 )
 _SHELL = re.compile(r"(?:.*/)?(?:ba|a|da)?sh")
 _RUNS_A_SCRIPT = re.compile(r"-[a-z]*c[a-z]*")

@@ -25,7 +25,7 @@ GIVES_UP = Rule(
     "Job fails without its server in the `cold-start` drill and completes with it; for a Helm hook, a warning.",
     reason="On a first installation everything starts at once. Nothing reruns a failed Job, so the migration or "
     "setup never happens.",
-    mend="Have it wait for the server, in its script or an init container, or raise backoffLimit.",
+    fix="Have it wait for the server, in its script or an init container, or raise backoffLimit.",
 )
 DEADLOCK = Rule(
     "start-up-deadlock",
@@ -37,7 +37,7 @@ DEADLOCK = Rule(
     "stay down after the `cold-start` drill.",
     reason="Rolling updates work while one of them is running. Once both have stopped, or on a new cluster, neither "
     "becomes Ready.",
-    mend="Remove the wait from the init container or readinessProbe of one of them, and have it connect later.",
+    fix="Remove the wait from the init container or readinessProbe of one of them, and have it connect later.",
 )
 _WAITS = re.compile(r"\b(?:until|while|for|sleep|dockerize)\b|wait|retr(?:y|ies)", re.IGNORECASE)
 _LOOPS = re.compile(r"\b(?:until|while)\b|\bwait-for")

@@ -32,7 +32,7 @@ LOSES_DATA = Rule(
     "upload stays behind.",
     reason="The workload initialises an empty directory and becomes Ready, so the release looks successful while all "
     "existing data is out of reach.",
-    mend="Keep the PVC, the subPath and the data directory as they are, or move the data before the server starts.",
+    fix="Keep the PVC, the subPath and the data directory as they are, or move the data before the server starts.",
 )
 OF_FILES = "files"
 """The aspect of that rule for an application, whose pod may have a server too."""
@@ -51,7 +51,7 @@ BREAKS_LOGIN = Rule(
     "volume.",
     reason="Variables such as `MYSQL_PASSWORD` apply only to an empty data directory. Clients get the new password "
     "while the server keeps the old one.",
-    mend="Change the account on the running server too (ALTER USER in a Job), and restart its clients.",
+    fix="Change the account on the running server too (ALTER USER in a Job), and restart its clients.",
 )
 REJECTED = Rule(
     f"{PREFIX}rejected",
@@ -63,7 +63,7 @@ REJECTED = Rule(
     "`volumeClaimTemplates`. It is an error if the API server rejects the update in the upgrade drill; sim then "
     "recreates the object and continues.",
     reason="The manifests work on an empty cluster, but the deployment to an existing one fails halfway.",
-    mend="Keep the immutable field as it is, or give the object a new name. Otherwise plan to delete and recreate it.",
+    fix="Keep the immutable field as it is, or give the object a new name. Otherwise plan to delete and recreate it.",
 )
 STALLS = Rule(
     f"{PREFIX}does-not-finish",
@@ -75,7 +75,7 @@ STALLS = Rule(
     "if, in the upgrade drill, a workload that starts on an empty cluster does not start over the old version.",
     reason="The rollout stalls in production. If the old pod has already stopped, the workload is down until you "
     "roll back.",
-    mend="Migrate the data that the old version has left behind, or stop the old pod first with strategy Recreate. "
+    fix="Migrate the data that the old version has left behind, or stop the old pod first with strategy Recreate. "
     + PATCH_STRATEGY,
 )
 _IMMUTABLE_WITH_DATA = {
@@ -88,7 +88,7 @@ _IMMUTABLE_WITH_DATA = {
 
 def immutable_field_fix(kind: str) -> str:
     """The advice for a rejected update. An object that stands for data cannot simply be renamed or recreated."""
-    return _IMMUTABLE_WITH_DATA.get(kind, REJECTED.mend)
+    return _IMMUTABLE_WITH_DATA.get(kind, REJECTED.fix)
 
 
 def upgrade_results(old: Inventory, new: Inventory) -> Iterator[Result]:
@@ -99,7 +99,7 @@ def upgrade_results(old: Inventory, new: Inventory) -> Iterator[Result]:
                 object_id,
                 f"it changes {', '.join(fields)}, which is immutable",
                 place=new.locate(object_id, *fields[0].split(".")),
-                mend=immutable_field_fix(object_id.kind),
+                fix=immutable_field_fix(object_id.kind),
                 facts=Facts.about(*fields),
             )
     for succession in successions(old, new):
@@ -124,7 +124,7 @@ def _left_volumes(old: Inventory, new: Inventory) -> Iterator[Result]:
                 "; ".join(dict.fromkeys(map(str, left))),
                 aspect=OF_FILES,
                 place=mount_place(after, left[0].container, left[0].mount, new),
-                mend=KEEP_THE_PVC,
+                fix=KEEP_THE_PVC,
                 facts=Facts.about(left[0].old, left[0].new or left[0].path),
             )
 
@@ -164,7 +164,7 @@ def _incompatible_version(succession: Succession, inventory: Inventory) -> Itera
             new.workload.id,
             f"{new.store.title} {new_version} does not start on the data directory of version {old_version}",
             place=inventory.locate(new.workload.id, *new.container.path, "image"),
-            mend="Convert the data directory first, or dump it and restore it into a new server.",
+            fix="Convert the data directory first, or dump it and restore it into a new server.",
             facts=Facts.about(new.store.title, old_version, new_version),
         )
 

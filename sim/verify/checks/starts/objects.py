@@ -22,7 +22,7 @@ NOT_APPLIED = Rule(
     finds="The API server rejected an object when sim applied the manifests. A kind whose CRD the cluster lacks, "
     "such as an HTTPRoute, is not checked.",
     reason="`kubectl apply` fails on the same object, and whatever depends on it does not work.",
-    mend="Correct the field in the quoted error; `kubectl apply --dry-run=server` reproduces it.",
+    fix="Correct the field in the quoted error; `kubectl apply --dry-run=server` reproduces it.",
 )
 NO_IMAGE = Rule(
     "image-missing",
@@ -33,7 +33,7 @@ NO_IMAGE = Rule(
     finds="The registry answered that it does not have a container's image or tag.",
     reason="Every new pod stays in ImagePullBackOff. Pods that still run from a node's image cache hide that until "
     "they move.",
-    mend="Correct the image's name or tag, or push it. If the repository has its Dockerfile, use --build.",
+    fix="Correct the image's name or tag, or push it. If the repository has its Dockerfile, use --build.",
 )
 
 
@@ -58,13 +58,13 @@ def judge_not_operated(observations: Sequence[Observation], subjects: Subjects) 
         subject = event.target
         details: Details = {"place": subjects.place(subject)}
         if event.outcome is not Outcome.FAILED:
-            details["mend"] = "Make that operator or image available: --pull, --image, or sim images import FILE."
+            details["fix"] = "Make that operator or image available: --pull, --image, or sim images import FILE."
             yield NOT_STARTED.unknown(subject, f"It did not run: {event.message.rstrip('.')}.", **details)
             continue
-        details["mend"] = "Run again with --keep, and read its status and its operator's log."
+        details["fix"] = "Run again with --keep, and read its status and its operator's log."
         namespace = subjects.ids[subject].created_in
         if any(policy.created_in == namespace for policy, _ in subjects.inventory.of("NetworkPolicy")):
-            details["mend"] += " The NetworkPolicies must let the operator reach its pods, and those the API server."
+            details["fix"] += " The NetworkPolicies must let the operator reach its pods, and those the API server."
         evidence = filter(None, (event.message, event.evidence, *log_lines(event.log)))
         yield NOT_STARTED.unknown(subject, "Its operator runs, but it did not become Ready.", *evidence, **details)
 
@@ -79,7 +79,7 @@ def judge_images(observations: Sequence[Observation], subjects: Subjects) -> Ite
         if unavailable.is_absent:
             yield NO_IMAGE.failed(subject, f"The registry does not have {image}.", *evidence, **details)
         elif unavailable.build_failed:
-            details |= {"origin": Origin.IMAGES, "mend": "Build it yourself, and pass it with --image."}
+            details |= {"origin": Origin.IMAGES, "fix": "Build it yourself, and pass it with --image."}
             yield NO_IMAGE.unknown(subject, f"{image}: {unavailable.message}.", *evidence, **details)
 
 

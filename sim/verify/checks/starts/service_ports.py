@@ -9,7 +9,7 @@ from sim.manifests.discover.model import Workload
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.verdict import Fidelity
 from sim.verify.checks.subjects import Subjects
-from sim.verify.events.start import ServicePort
+from sim.verify.events.start import ServicePortCheck
 
 DEAD_PORT = Rule(
     "service-port-dead",
@@ -20,12 +20,12 @@ DEAD_PORT = Rule(
     finds="A connection to a TCP port of a Service is refused or times out, although its pods are Ready. Behind a "
     "stand-in, which listens only on the declared ports, it is a warning.",
     reason="The rollout succeeds and the pods look healthy, but no client of the Service gets an answer.",
-    mend="Set its targetPort to the port on which the container listens.",
+    fix="Set its targetPort to the port on which the container listens.",
 )
 
 
 def judge_service_ports(observations: Sequence[Observation], subjects: Subjects) -> Iterator[Result]:
-    for connection in ServicePort.all_in(observations):
+    for connection in ServicePortCheck.all_in(observations):
         yield _judge_port(connection, subjects)
 
 
@@ -34,7 +34,7 @@ def port_aspect(number: int) -> str:
     return f"port {number}"
 
 
-def _judge_port(connection: ServicePort, subjects: Subjects) -> Result:
+def _judge_port(connection: ServicePortCheck, subjects: Subjects) -> Result:
     subject = connection.target
     service = next(service for service in subjects.inventory.services if str(service.id) == subject)
     index = [port.number for port in service.ports].index(connection.port)
@@ -50,7 +50,7 @@ def _judge_port(connection: ServicePort, subjects: Subjects) -> Result:
     if connection.stand_in and isinstance(port.target, int):
         evidence.append("a stand-in listens on the declared ports; the real application may listen on others")
         details["severity"] = Severity.WARNING
-        details["mend"] = f"If the application listens on {port.target}, declare that port. If not, correct targetPort."
+        details["fix"] = f"If the application listens on {port.target}, declare that port. If not, correct targetPort."
     message = f"Port {port.number} forwards to port {port.target}, which refuses connections or times out."
     return DEAD_PORT.failed(subject, message, *evidence, **details)
 

@@ -38,7 +38,7 @@ NOT_STARTED = Rule(
     "and the fix for that reason.",
     reason="A first installation, or a recovery into a new cluster, fails in the same way. On an existing cluster "
     "the rollout stalls.",
-    mend="Check the container's command, env and readinessProbe against the quoted event or log.",
+    fix="Check the container's command, env and readinessProbe against the quoted event or log.",
 )
 CRASHED_FIRST = Rule(
     "server-crashed-at-start",
@@ -48,7 +48,7 @@ CRASHED_FIRST = Rule(
     finds="A database or another recognised server exits with an error, or is OOMKilled, before it becomes Ready.",
     reason="If an init script fails, the restarted server finds a data directory and skips initialisation. It is "
     "then Ready without the rest of its tables and users.",
-    mend="Correct the init script or setting in the quoted log; after exit code 137, raise resources.limits.memory.",
+    fix="Correct the init script or setting in the quoted log; after exit code 137, raise resources.limits.memory.",
 )
 MISSPELT_HOST = Rule(
     "host-misspelt",
@@ -58,7 +58,7 @@ MISSPELT_HOST = Rule(
     finds="Two servers outside the cluster have host names that differ by one letter, or by two that are swapped. sim "
     "supplies only the one that is named more often. The result is UNKNOWN.",
     reason="A server under the wrong name would let the workload pass, and in your cluster that name does not resolve.",
-    mend="Correct the host name. If both hosts exist, list this one under supply.servers in sim.toml.",
+    fix="Correct the host name. If both hosts exist, list this one under supply.servers in sim.toml.",
     can_fail=False,
 )
 RESTARTED = Rule(
@@ -70,7 +70,7 @@ RESTARTED = Rule(
     "the finding gives its time.",
     reason="The cause, often a memory limit, is probably still there, and each crash interrupts all of the server's "
     "clients.",
-    mend="Read `kubectl logs --previous` for the quoted crash; after OOMKilled, raise resources.limits.memory.",
+    fix="Read `kubectl logs --previous` for the quoted crash; after OOMKilled, raise resources.limits.memory.",
 )
 
 
@@ -119,7 +119,7 @@ _EXPLANATIONS = {
         "fails", "Its pods exit with an error: check the Job's command and env against the quoted log."
     ),
 }
-_FOR_ANY_OTHER_REASON = _Explanation("does not become Ready", NOT_STARTED.mend)
+_FOR_ANY_OTHER_REASON = _Explanation("does not become Ready", NOT_STARTED.fix)
 
 
 def judge_workloads(starts: Sequence[Start], subjects: Subjects, *, shared: bool) -> Iterator[Result]:
@@ -162,7 +162,7 @@ def _host_withheld(start: Start, subjects: Subjects) -> Result:
         f"{listed(start.withheld_hosts)} nearly names a host that other workloads or variables use, so sim has "
         "supplied no server for it.",
         place=subjects.place(start.target),
-        mend=MISSPELT_HOST.mend,
+        fix=MISSPELT_HOST.fix,
     )
 
 
@@ -172,7 +172,7 @@ def _failed_on_guesses(start: Start, cause: NotReady, subjects: Subjects, doubts
     details: Details = {
         "place": subjects.place(start.target),
         "fidelity": start.fidelity,
-        "mend": "Complete the report's lines for sim.toml, and add them to that file.",
+        "fix": "Complete the report's lines for sim.toml, and add them to that file.",
     }
     message = f"It {meaning} here ({cause.reason}), but {why}."
     return NOT_STARTED.unknown(
@@ -201,23 +201,23 @@ def _judge_not_started(start: Start, cause: NotReady, subjects: Subjects, doubts
     details: Details = {
         "place": subjects.place(subject, *_field_to_change(workload, cause, explanation)),
         "fidelity": start.fidelity,
-        "mend": explanation.fix,
+        "fix": explanation.fix,
         "facts": not_ready_facts(cause),
     }
     if missing := start.operators_object:
         message = f"It needs {missing}, which an operator would create. This cluster does not have that operator."
-        details["mend"] = "--context, on a cluster that has it."
+        details["fix"] = "--context, on a cluster that has it."
         return NOT_STARTED.unknown(
             subject, message, cause.message, **details | not_checked(NotChecked.REPORTED_ELSEWHERE)
         )
     evidence = not_ready_evidence(cause)
     if host := cause.accepted_host:
-        details["mend"] = f"Give its probes httpHeaders: [{{name: Host, value: {host}}}]."
+        details["fix"] = f"Give its probes httpHeaders: [{{name: Host, value: {host}}}]."
         message = f"It rejects its probe, and accepts the same request with Host: {host}."
         return NOT_STARTED.failed(subject, message, *evidence, **details)
     why = cause.doubt or ("" if doubts.is_shared else shortage_behind(cause))
     if not why and (doubt := doubts.about(Failure.of_start(subject, cause))):
-        why, details["mend"] = doubt.why, doubt.fix
+        why, details["fix"] = doubt.why, doubt.fix
     if why:
         details["shortage"] = shortage_behind(cause)
         message = f"It {explanation.meaning} here ({cause.reason}), but {why}."

@@ -13,7 +13,7 @@ from sim.result import Result
 from sim.verdict import Status
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import AttemptEnd
-from sim.verify.events.event import lane_of
+from sim.verify.events.event import track_of
 
 _ORDINALS = {2: "second", 3: "third"}
 _OTHER_PARTS = frozenset({ops.STARTS, ops.ISOLATED, ops.FAST, ops.SYMPTOMS, ops.CRON_JOBS, ops.UPGRADE})
@@ -111,6 +111,6 @@ def without_attempts(observations: Iterable[Observation], attempts: Collection[A
 
 
 def belongs_to(observation: Observation, attempt: AttemptEnd) -> bool:
-    if not attempt.began_s <= observation.t_s <= attempt.t_s or lane_of(observation) != attempt.lane:
+    if not attempt.began_s <= observation.t_s <= attempt.t_s or track_of(observation) != attempt.track:
         return False
     return observation.scenario == part_of(attempt.drill, attempt.number) or observation.op == ops.DROPPED_OUT

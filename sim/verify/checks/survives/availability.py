@@ -19,7 +19,7 @@ from sim.verdict import Fidelity
 from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.subjects import Subjects, not_checked
 from sim.verify.checks.survives.drill_runs import DrillRun
-from sim.verify.events.clients import Sample
+from sim.verify.events.clients import AvailabilitySample
 from sim.verify.events.drill_names import ROLLOUT
 from sim.verify.events.drills import DrillSubject
 from sim.verify.events.files import DATABASE, DataFiles, FilesCompared
@@ -34,7 +34,7 @@ SINGLE_POINT = Rule(
     finds="A workload has only one pod. The finding gives the downtime that sim measured in each drill.",
     reason="Every node drain, crash or node failure makes the workload unavailable until its replacement is Ready. A "
     "database or broker needs replication too: more pods alone would each have their own data.",
-    mend="Give an application a second replica, and a PodDisruptionBudget with maxUnavailable: 1. A server needs "
+    fix="Give an application a second replica, and a PodDisruptionBudget with maxUnavailable: 1. A server needs "
     "replication with failover instead, and data on a ReadWriteOnce volume must first move to shared storage.",
 )
 INTERRUPTED = Rule(
@@ -48,7 +48,7 @@ INTERRUPTED = Rule(
     "such a gap is measured again.",
     reason="The replicas do not give the availability that they are there for: one drain or rollout still causes "
     "downtime.",
-    mend="Add a PodDisruptionBudget and topologySpreadConstraints, and let a rollout replace one pod at a time.",
+    fix="Add a PodDisruptionBudget and topologySpreadConstraints, and let a rollout replace one pod at a time.",
 )
 _DOWNTIME_THRESHOLD_S = 2.0
 """While a pod is left, a shorter gap is the time that a client or an endpoint takes to move to it."""
@@ -83,10 +83,10 @@ def _single_point(workload: DrillSubject, drills: Sequence[DrillRun], subjects: 
         "facts": Facts(drills=tuple(outages_s)),
     }
     if database := _database_file(drills):
-        details["mend"] = database_file_fix(database.name)
+        details["fix"] = database_file_fix(database.name)
         details["facts"] = Facts(drills=tuple(outages_s), data_directory=database.directory)
     elif subject in subjects.workloads:
-        details["mend"] = second_pod_fix(subjects.inventory, subjects.workloads[subject])
+        details["fix"] = second_pod_fix(subjects.inventory, subjects.workloads[subject])
     by_drill = "; ".join(f"{name}: {_describe_downtime(outage_s)}" for name, outage_s in outages_s.items())
     evidence = [by_drill, _measured_by(workload, drills[0]), *_delay_included(drills)]
     if (lost_s := max(drill.healing.lost_s or 0.0 for drill in drills)) >= 1 and longest_s:
@@ -125,7 +125,7 @@ def _judge_several_pods(workload: DrillSubject, drill: DrillRun, subjects: Subje
     evidence = (drill.injection.evidence, _measured_by(workload, drill))
 
     if not drill.fewest_left:
-        details["mend"] = _all_at_once_fix(drill, subjects)
+        details["fix"] = _all_at_once_fix(drill, subjects)
         details["facts"] = Facts(problem=Problem.ALL_PODS_DOWN, drills=(drill.name,))
         message = f"{what}; all {workload.wanted} pods were down at once."
         return INTERRUPTED.failed(subject, message, *evidence, **details)
@@ -147,9 +147,9 @@ def _judge_several_pods(workload: DrillSubject, drill: DrillRun, subjects: Subje
         return INTERRUPTED.unknown(subject, f"{what}, but {shortage}.", *evidence, **details)
     probe = "livenessProbe" if _follows_a_liveness_kill(drill) else ""
     details["facts"] = Facts(problem=Problem.DOWN_WITH_A_POD_LEFT, drills=(drill.name,), probe=probe)
-    details["mend"] = _with_replicas_left(server, drill) if server else _WITH_PODS_LEFT
+    details["fix"] = _with_replicas_left(server, drill) if server else _WITH_PODS_LEFT
     if server and math.isinf(outage_s) and server.has_no_persistent_volume and not server.store.often_a_cache:
-        details["mend"] = persistence_fix(server)
+        details["fix"] = persistence_fix(server)
     return INTERRUPTED.failed(subject, f"{what}, although a pod was left.", *evidence, **details)
 
 
@@ -161,7 +161,7 @@ def _with_replicas_left(server: Server, drill: DrillRun) -> str:
 def _follows_a_liveness_kill(drill: DrillRun) -> bool:
     """Whether it answered until a probe killed one of its containers, as when a drain also evicts its database."""
     kill = LivenessKill.first_in(drill.history)
-    failed_s = [sample.t_s for sample in Sample.all_in(drill.history) if not sample.is_ok]
+    failed_s = [sample.t_s for sample in AvailabilitySample.all_in(drill.history) if not sample.is_ok]
     return kill is not None and bool(failed_s) and kill.t_s <= failed_s[0] + _EVENT_LAG_S
 
 

@@ -38,7 +38,7 @@ def judge_cold_start(observations: Sequence[Observation], inventory: Inventory) 
 
 def _shortage_around(job: JobState, observations: Sequence[Observation]) -> str:
     """What has slowed the servers' start in that Job's drill. An earlier release has not recorded by how much."""
-    ends = (end for end in TurnEnd.all_in(observations) if (end.part, end.lane) == (job.part, job.lane))
+    ends = (end for end in TurnEnd.all_in(observations) if (end.part, end.track) == (job.part, job.track))
     return next((shortage_in(end) for end in ends if end.lost_s), "")
 
 

@@ -15,9 +15,9 @@ from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import listed, some
 from sim.verdict import Status
 from sim.verify.checks.doubts.failure import FROM_A_SERVER, NETWORK_ERROR, NO_FILE, NO_SCHEMA, Failure
+from sim.verify.checks.log_excerpts import error_lines
 from sim.verify.checks.starts.workloads import NOT_STARTED, judge_workloads
 from sim.verify.checks.subjects import Subjects, log_lines, not_checked
-from sim.verify.checks.telling_lines import error_lines
 from sim.verify.events.common import NotReady
 from sim.verify.events.cron_jobs import ContentsCompared, CronJobRun, CronJobSkipped, WritesReadBack
 from sim.verify.events.start import Start
@@ -32,7 +32,7 @@ FAILS = Rule(
     "if the Job completes with an error in its log, or exceeds its own activeDeadlineSeconds. One that is still "
     "running is not checked.",
     reason="Each scheduled run fails in the same way, and often nobody notices until the backup is needed.",
-    mend="Check the container's command and env against the quoted event or log.",
+    fix="Check the container's command and env against the quoted event or log.",
 )
 DELETES_DATA = Rule(
     "cronjob-deletes-data",
@@ -44,7 +44,7 @@ DELETES_DATA = Rule(
     "job queue was flushed. It is a warning if those writes were copied elsewhere or only hidden, if a cache was "
     "flushed, or if a table, bucket or directory was emptied whose entries may all have been old.",
     reason="Each scheduled run deletes what your users have just stored.",
-    mend="Restrict what its command deletes: check the condition, its unit of time, and the host and database.",
+    fix="Restrict what its command deletes: check the condition, its unit of time, and the host and database.",
 )
 _OF_A_CLOUD = re.compile(
     r"amazonaws\.com|googleapis\.com|\.windows\.net|(?:locate|default|no) ?credential", re.IGNORECASE
@@ -56,7 +56,7 @@ def judge_cron_jobs(observations: Sequence[Observation], inventory: Inventory) -
     """``observations``: those of the CronJobs, and how the workloads have started."""
     subjects, starts = Subjects(inventory), Start.all_in(observations)
     for skipped in CronJobSkipped.all_in(observations):
-        details: Details = {"place": subjects.place(skipped.target), "mend": skipped.fix}
+        details: Details = {"place": subjects.place(skipped.target), "fix": skipped.fix}
         yield FAILS.unknown(
             skipped.target,
             f"It was not run: {skipped.message}.",
@@ -83,19 +83,19 @@ def _judge_run(
     details: Details = {"place": subjects.place(run.target), "fidelity": run.fidelity}
     cause = run.cause
     if run.dropped_to and not subjects.foreign_policy([run.target, *run.dropped_to]):
-        details["mend"] = "Allow its pods' labels in the NetworkPolicies, for its egress and for that ingress."
+        details["fix"] = "Allow its pods' labels in the NetworkPolicies, for its egress and for that ingress."
         details["facts"] = Facts(problem=Problem.CONNECTION_DROPPED)
         yield FAILS.failed(
             run.target, f"It hangs: its connection to {subjects.names(run.dropped_to)} is dropped.", **details
         )
     elif cause and _is_still_running(run):
-        details["mend"] = "With --complete, sim waits longer."
+        details["fix"] = "With --complete, sim waits longer."
         message = "It was still running when sim stopped waiting."
         yield FAILS.unknown(
             run.target, message, cause.message, *log_lines(cause.log), **details | not_checked(NotChecked.TOO_LONG)
         )
     elif cause is None and (errors := error_lines(run.log)):
-        details["mend"] = "If that error matters, let the script fail on it: set -e -o pipefail."
+        details["fix"] = "If that error matters, let the script fail on it: set -e -o pipefail."
         message = "It completes, but its log has an error."
         yield FAILS.failed(run.target, message, f"log: {errors[-1]}", **details | {"severity": Severity.WARNING})
     else:
@@ -108,7 +108,7 @@ def _judge_run(
 
 def _of_a_cron_job(result: Result) -> Result:
     if result.facts.reason == "FailedAttachVolume":
-        return replace(result, rule=FAILS, mend=_ON_THE_SAME_NODE)
+        return replace(result, rule=FAILS, fix=_ON_THE_SAME_NODE)
     may_be_this_machine = result.facts.reason == "DeadlineExceeded"
     return replace(result, rule=FAILS, severity=Severity.WARNING if may_be_this_machine else result.severity)
 

@@ -21,7 +21,7 @@ DRAIN_BLOCKED = Rule(
     budgets.DRAIN_BLOCKED.title,
     finds=budgets.DRAIN_BLOCKED.finds,
     reason=budgets.DRAIN_BLOCKED.reason,
-    mend=ALLOW_ONE_EVICTION,
+    fix=ALLOW_ONE_EVICTION,
 )
 CANNOT_MOVE = Rule(
     "pod-cannot-move",
@@ -32,7 +32,7 @@ CANNOT_MOVE = Rule(
     "while its node was cordoned.",
     reason="The pod is down for as long as its node is, during every node upgrade, and permanently if the node is "
     "lost.",
-    mend="Relax the nodeSelector or nodeAffinity that ties it to one node, or use a network-attached volume.",
+    fix="Relax the nodeSelector or nodeAffinity that ties it to one node, or use a network-attached volume.",
 )
 _MOVE_THE_DATA = "Copy its data to a new PVC that other nodes can attach, or replicate the data."
 _OF_THESE_NODES = ("anti-affinity", "Insufficient", "topology spread", "free ports")
@@ -42,7 +42,7 @@ def eviction_refused(injection: Injection, details: Details, subjects: Subjects)
     """The finding for an eviction that a PDB has refused."""
     refusal = injection.evidence
     if "more than one" in refusal:  # the API server's words
-        details = details | {"mend": budgets.ONE_PDB}
+        details = details | {"fix": budgets.ONE_PDB}
     else:
         details = details | _if_on_purpose(injection.target, subjects)
     message = "Its pod is never evicted, although all its pods are ready."
@@ -68,7 +68,7 @@ def judge_skipped_evictions(history: Sequence[Observation], subjects: Subjects) 
 def _if_on_purpose(subject: str, subjects: Subjects) -> Details:
     workload = subjects.workloads.get(subject)
     is_meant = workload and workload.traits.is_never_to_be_evicted
-    return {"severity": Severity.WARNING, "mend": budgets.ON_PURPOSE} if is_meant else {}
+    return {"severity": Severity.WARNING, "fix": budgets.ON_PURPOSE} if is_meant else {}
 
 
 def judge_node_binding(
@@ -79,7 +79,7 @@ def judge_node_binding(
     stranded = [drill.injection.stranded for drill in drills if drill.injection.stranded]
     details: Details = {"place": subjects.place(subject)}
     if volume := workload.node_bound:
-        details["mend"] = _MOVE_THE_DATA
+        details["fix"] = _MOVE_THE_DATA
         yield CANNOT_MOVE.failed(subject, f"Its data is on {volume}, which stays on its node.", *stranded, **details)
     elif stranded and not shared and any(words in stranded[0] for words in _OF_THESE_NODES):
         message = "Its new pod was unschedulable during the drain, but your nodes may differ from sim's three."

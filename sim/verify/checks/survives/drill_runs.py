@@ -15,7 +15,7 @@ from sim.history import Observation, Outcome, only
 from sim.servers.stores import STORES
 from sim.support.contention import Contention
 from sim.verify.events import operations as ops
-from sim.verify.events.clients import Sample
+from sim.verify.events.clients import AvailabilitySample
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.drills import Healing, Injection
 from sim.verify.events.servers import Settings, Write
@@ -54,7 +54,7 @@ class DrillRun:
     @property
     def fewest_left(self) -> int:
         """The fewest pods that had been ready and were not ending."""
-        return min((sample.left for sample in Sample.all_in(self.history)), default=0)
+        return min((sample.left for sample in AvailabilitySample.all_in(self.history)), default=0)
 
     @property
     def shortened_delay_s(self) -> int:

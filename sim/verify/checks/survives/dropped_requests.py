@@ -17,10 +17,10 @@ from sim.verdict import Status
 from sim.verify.checks.contention import shortage_in, undecided_by
 from sim.verify.checks.predicted.readiness import EARLY_TRAFFIC
 from sim.verify.checks.subjects import Subjects, not_checked
-from sim.verify.checks.survives.replacements import Replacement, replacement_in
+from sim.verify.checks.survives.replacements import PodReplacement, replacement_in
 from sim.verify.checks.survives.requests import failures_in_words, how_it_failed
 from sim.verify.checks.survives.turns import all_needs, turns_in
-from sim.verify.events.clients import FirstAnswer, Request, RouteTried
+from sim.verify.events.clients import FirstAnswer, RouteTried, ServiceRequest
 from sim.verify.events.drills import DrillSubject
 
 DROPPED = Rule(
@@ -34,7 +34,7 @@ DROPPED = Rule(
     "timed out.",
     reason="Kubernetes sends SIGTERM while the pod is still being removed from the Service's endpoints. Users see "
     "errors on every deployment and node upgrade.",
-    mend="Add a preStop sleep of about 5 s, so that traffic moves away first, and finish open requests on SIGTERM.",
+    fix="Add a preStop sleep of about 5 s, so that traffic moves away first, and finish open requests on SIGTERM.",
 )
 _EARLY_TRAFFIC = measured(EARLY_TRAFFIC)
 _MIN_REQUESTS = 10
@@ -48,14 +48,14 @@ _NAME_A_PATH = (
 class _Failures:
     """The requests that failed in one way, over all replacements of a workload."""
 
-    requests: Sequence[Request]
+    requests: Sequence[ServiceRequest]
     by_drill: str
     """``rollout: 3 of 120; node drained: 1 of 80``."""
     facts: Facts
 
 
 def _failures(
-    replacements: Sequence[Replacement], select: Callable[[Replacement], Sequence[Request]]
+    replacements: Sequence[PodReplacement], select: Callable[[PodReplacement], Sequence[ServiceRequest]]
 ) -> _Failures | None:
     affected = [replacement for replacement in replacements if select(replacement)]
     if not affected:
@@ -70,7 +70,7 @@ def _failures(
     )
 
 
-def _drills(replacements: Sequence[Replacement]) -> tuple[str, ...]:
+def _drills(replacements: Sequence[PodReplacement]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(replacement.turn.drill for replacement in replacements))
 
 
@@ -89,7 +89,7 @@ def judge_dropped(observations: Sequence[Observation], inventory: Inventory) -> 
 
 
 def _judge_program(
-    subject: str, replacements: Sequence[Replacement], tried: Sequence[RouteTried], details: Details
+    subject: str, replacements: Sequence[PodReplacement], tried: Sequence[RouteTried], details: Details
 ) -> Iterator[Result]:
     missed = _missed_beside_probes(replacements, tried)
     for result in (*_judge_old_pods(subject, replacements, details), *_judge_new_pods(subject, replacements, details)):
@@ -98,11 +98,11 @@ def _judge_program(
         elif result.rule is DROPPED:
             message = "Only its probes' paths were tested: the others failed before the fault."
             yield DROPPED.unknown(
-                subject, message, *missed, **details | not_checked(NotChecked.NO_BASELINE) | {"mend": _NAME_A_PATH}
+                subject, message, *missed, **details | not_checked(NotChecked.NO_BASELINE) | {"fix": _NAME_A_PATH}
             )
 
 
-def _missed_beside_probes(replacements: Sequence[Replacement], tried: Sequence[RouteTried]) -> list[str]:
+def _missed_beside_probes(replacements: Sequence[PodReplacement], tried: Sequence[RouteTried]) -> list[str]:
     """If only probes' paths were tested: the other paths of their ports, except those that answer with a 4xx status."""
     sent = [request for replacement in replacements for request in replacement.sent]
     if not all(request.probe for request in sent):
@@ -116,9 +116,11 @@ def _missed_beside_probes(replacements: Sequence[Replacement], tried: Sequence[R
     ]
 
 
-def _replacements_by_program(observations: Sequence[Observation], subjects: Subjects) -> dict[str, list[Replacement]]:
+def _replacements_by_program(
+    observations: Sequence[Observation], subjects: Subjects
+) -> dict[str, list[PodReplacement]]:
     needs = all_needs(observations)
-    by_program: dict[str, list[Replacement]] = defaultdict(list)
+    by_program: dict[str, list[PodReplacement]] = defaultdict(list)
     for turn in turns_in(observations, subjects.inventory):
         if not turn.facts.is_routine:
             continue
@@ -128,7 +130,7 @@ def _replacements_by_program(observations: Sequence[Observation], subjects: Subj
     return by_program
 
 
-def _only_metrics_failed(replacements: Sequence[Replacement], inventory: Inventory) -> bool:
+def _only_metrics_failed(replacements: Sequence[PodReplacement], inventory: Inventory) -> bool:
     metrics_ports = {
         (str(service.id), port.number)
         for service in inventory.services
@@ -143,7 +145,7 @@ def _only_metrics_failed(replacements: Sequence[Replacement], inventory: Invento
     return bool(failed_ports) and failed_ports <= metrics_ports
 
 
-def _judge_old_pods(subject: str, replacements: Sequence[Replacement], details: Details) -> Iterator[Result]:
+def _judge_old_pods(subject: str, replacements: Sequence[PodReplacement], details: Details) -> Iterator[Result]:
     sent = [request for replacement in replacements for request in replacement.sent]
     if dropped := _failures(replacements, lambda replacement: replacement.dropped):
         count = len(dropped.requests)
@@ -159,7 +161,7 @@ def _judge_old_pods(subject: str, replacements: Sequence[Replacement], details: 
         yield DROPPED.passed(subject, message, f"GET {paths}", **details)
 
 
-def _doubtful(subject: str, failures: _Failures, replacements: Sequence[Replacement], details: Details) -> Result:
+def _doubtful(subject: str, failures: _Failures, replacements: Sequence[PodReplacement], details: Details) -> Result:
     """UNKNOWN if the machine was busy, and otherwise a warning."""
     what = f"{counted(len(failures.requests), 'request')} failed while its pods were replaced ({failures.by_drill})"
     evidence = failures_in_words(failures.requests)
@@ -171,7 +173,7 @@ def _doubtful(subject: str, failures: _Failures, replacements: Sequence[Replacem
     return DROPPED.failed(subject, f"{what}.", evidence, **details | {"severity": Severity.WARNING})
 
 
-def _judge_new_pods(subject: str, replacements: Sequence[Replacement], details: Details) -> Iterator[Result]:
+def _judge_new_pods(subject: str, replacements: Sequence[PodReplacement], details: Details) -> Iterator[Result]:
     if unready := _failures(replacements, lambda replacement: replacement.unready):
         first = next(answer for replacement in replacements for answer in replacement.failed_first_answers)
         count = len(unready.requests)

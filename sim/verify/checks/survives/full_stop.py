@@ -44,7 +44,7 @@ def _judge_restart(drill: DrillRun, subjects: Subjects) -> Result:
     evidence = [drill.injection.evidence, cause.message]
     if cause.reason != DEADLOCK:
         evidence += log_lines(cause.log)
-    details["mend"] = _fix(held_back)
+    details["fix"] = _fix(held_back)
     return _RULE.failed(subject, f"{drill.facts.not_back}: {_why(held_back)}.", *evidence, **details)
 
 
@@ -66,6 +66,6 @@ def _why(held_back: HeldBack) -> str:
 
 def _fix(held_back: HeldBack) -> str:
     if not held_back.unpublished:
-        return _RULE.mend
+        return _RULE.fix
     setting = f"publishNotReadyAddresses on the Service {held_back.unpublished}"
-    return f"{_RULE.mend} Also set {setting}." if held_back.uncreated else f"Set {setting}."
+    return f"{_RULE.fix} Also set {setting}." if held_back.uncreated else f"Set {setting}."

@@ -13,10 +13,10 @@ from sim.manifests.discover.scaling import placement_obstacle, volume_obstacle
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.verify.checks.contention import doubt_of, shortage_behind
+from sim.verify.checks.log_excerpts import misses_data
 from sim.verify.checks.subjects import Subjects, not_checked, not_ready_evidence, not_ready_facts
 from sim.verify.checks.survives.drain import eviction_refused
 from sim.verify.checks.survives.drill_runs import DrillRun
-from sim.verify.checks.telling_lines import misses_data
 from sim.verify.events import operations as ops
 from sim.verify.events.common import NotReady
 from sim.verify.events.drills import DrillSubject, DroppedOut, Healing
@@ -31,7 +31,7 @@ NO_RETURN = Rule(
     finds="After a drill, a workload does not get all of its pods back, is not Ready again although its server is, or "
     "does not finish its rollout. It is a warning if pod anti-affinity leaves no node for the new pod.",
     reason="A routine restart, drain or deployment becomes an outage that needs manual repair.",
-    mend="It started once, so look in the quoted event or log for state from that run: a lock file, lost data, a "
+    fix="It started once, so look in the quoted event or log for state from that run: a lock file, lost data, a "
     "held volume.",
 )
 _WAITS_FOR_PEERS = (
@@ -123,15 +123,15 @@ def _needed_servers_without_pvc(subject: str, subjects: Subjects) -> tuple[str, 
 def _advice(subject: str, cause: NotReady, subjects: Subjects) -> Details:
     """The fix for a cause that has one of its own."""
     if cause.reason == "Unschedulable" and "anti-affinity" in cause.message:
-        return {"severity": Severity.WARNING, "mend": _make_room(subject, subjects)}
+        return {"severity": Severity.WARNING, "fix": _make_room(subject, subjects)}
     if cause.reason == "Unschedulable" and "free ports" in cause.message:
-        return {"mend": _make_room(subject, subjects)}
+        return {"fix": _make_room(subject, subjects)}
     if cause.reason == "FailedAttachVolume":
-        return {"mend": _release_volume(subject, subjects), "place": subjects.place(subject, "spec", "strategy")}
+        return {"fix": _release_volume(subject, subjects), "place": subjects.place(subject, "spec", "strategy")}
     if cause.uncreated and cause.reason in {"Unhealthy", "NotReady"}:
-        return {"mend": _WAITS_FOR_PEERS, "place": subjects.place(subject, "spec", "podManagementPolicy")}
+        return {"fix": _WAITS_FOR_PEERS, "place": subjects.place(subject, "spec", "podManagementPolicy")}
     if cause.reason == "NoController":
-        return {"mend": "Make it a Deployment or a StatefulSet."}
+        return {"fix": "Make it a Deployment or a StatefulSet."}
     return {}
 
 

@@ -10,8 +10,8 @@ from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.requests import failed, how_it_failed
 from sim.verify.checks.survives.turns import Turn
-from sim.verify.events.clients import FirstAnswer, Request, Sample
-from sim.verify.events.pods import Change, PodEnding
+from sim.verify.events.clients import AvailabilitySample, FirstAnswer, ServiceRequest
+from sim.verify.events.pods import PodEnding, PodTransition
 
 _ENDPOINT_PROPAGATION_DELAY_S = 2.0
 """Every cluster may send requests to a pod for this long after it has begun to end. Longer is the machine's delay."""
@@ -19,32 +19,32 @@ _OF_CONNECTIONS = frozenset({"cut", "refused"})
 
 
 @dataclass(frozen=True, slots=True)
-class Replacement:
+class PodReplacement:
     """The requests to one workload in one turn that replaced its pods."""
 
     turn: Turn
-    sent: Sequence[Request]
-    dropped: Sequence[Request]
+    sent: Sequence[ServiceRequest]
+    dropped: Sequence[ServiceRequest]
     """Those that failed at an old pod."""
-    unready: Sequence[Request] = ()
+    unready: Sequence[ServiceRequest] = ()
     """Those that failed at a new pod."""
-    doubtful: Sequence[Request] = ()
+    doubtful: Sequence[ServiceRequest] = ()
     """Those that failed, but may have done so because of the machine."""
     failed_first_answers: Sequence[FirstAnswer] = ()
     """Those of new pods that were Ready."""
 
 
-def replacement_in(turn: Turn, subject: str, needs: Collection[str], subjects: Subjects) -> Replacement | None:
+def replacement_in(turn: Turn, subject: str, needs: Collection[str], subjects: Subjects) -> PodReplacement | None:
     """The workload's replacement in that turn; None if the turn shows nothing about it."""
     sent = turn.requests_to(subject)
     if not sent or not _stayed_available(turn, subject, needs, subjects):
         return None
-    if not turn.changes(subject, Change.UNREADY):
+    if not turn.changes(subject, PodTransition.UNREADY):
         return _classify_failures(turn, subject, sent, has_policies=any(subjects.inventory.of("NetworkPolicy")))
     # An unready pod explains a refusal or a timeout, but no connection that was cut.
     ends_s = _pod_ends_s(turn, subject)
     cut = [request for request in failed(sent) if request.failure == "cut" and _fell_on_an_end(request, ends_s, sent)]
-    return Replacement(turn, sent, dropped=cut) if cut else None
+    return PodReplacement(turn, sent, dropped=cut) if cut else None
 
 
 def _stayed_available(turn: Turn, subject: str, needs: Collection[str], subjects: Subjects) -> bool:
@@ -54,15 +54,17 @@ def _stayed_available(turn: Turn, subject: str, needs: Collection[str], subjects
     for dependency in set(turn.hit).intersection(needs) - {subject}:
         if dependency in subjects.servers or dependency in addressed_by_pod or not _had_a_pod_left(turn, dependency):
             return False
-    return _had_a_pod_left(turn, subject) and not turn.changes(subject, Change.RESTARTED)
+    return _had_a_pod_left(turn, subject) and not turn.changes(subject, PodTransition.RESTARTED)
 
 
 def _had_a_pod_left(turn: Turn, subject: str) -> bool:
-    samples = turn.of(Sample, subject)
+    samples = turn.of(AvailabilitySample, subject)
     return bool(samples) and all(sample.left for sample in samples)
 
 
-def _classify_failures(turn: Turn, subject: str, sent: Sequence[Request], *, has_policies: bool) -> Replacement:
+def _classify_failures(
+    turn: Turn, subject: str, sent: Sequence[ServiceRequest], *, has_policies: bool
+) -> PodReplacement:
     is_contended = bool(shortage_in(turn.end))
     # An error status may be passed on from another program, which need not be named in the manifests.
     statuses_are_its_own = not _another_loses_connections(turn, subject)
@@ -82,7 +84,7 @@ def _classify_failures(turn: Turn, subject: str, sent: Sequence[Request], *, has
             dropped.append(request)
         else:
             doubtful.append(request)
-    return Replacement(
+    return PodReplacement(
         turn, sent, dropped=dropped, unready=unready, doubtful=doubtful, failed_first_answers=first_answers
     )
 
@@ -96,7 +98,7 @@ def _another_loses_connections(turn: Turn, subject: str) -> bool:
 
 
 def _failed_first_answers(
-    turn: Turn, subject: str, sent: Sequence[Request], *, with_statuses: bool
+    turn: Turn, subject: str, sent: Sequence[ServiceRequest], *, with_statuses: bool
 ) -> list[FirstAnswer]:
     """The refusals of new pods on the paths that count, and ``with_statuses`` also their error statuses."""
     paths = {(request.port, request.path) for request in sent}
@@ -104,7 +106,9 @@ def _failed_first_answers(
     return [answer for answer in answers if answer.failure == "refused" or (with_statuses and not answer.failure)]
 
 
-def _was_dropped(request: Request, ends_s: Sequence[float], sent: Sequence[Request], *, is_contended: bool) -> bool:
+def _was_dropped(
+    request: ServiceRequest, ends_s: Sequence[float], sent: Sequence[ServiceRequest], *, is_contended: bool
+) -> bool:
     if request.failure in _OF_CONNECTIONS and _fell_on_an_end(request, ends_s, sent):
         return True
     return bool(ends_s) and not is_contended and request.failure != "timeout"
@@ -119,7 +123,7 @@ def _pod_ends_s(turn: Turn, subject: str) -> list[float]:
     return [ending.t_s for index, ending in endings if index == 0 or not ending.pre_stop]
 
 
-def _fell_on_an_end(request: Request, ends_s: Sequence[float], sent: Sequence[Request]) -> bool:
+def _fell_on_an_end(request: ServiceRequest, ends_s: Sequence[float], sent: Sequence[ServiceRequest]) -> bool:
     """Whether a pod ended around that time. The watch may report it a moment after its requests have failed."""
     is_near_an_end = any(
         request.t_s - _ENDPOINT_PROPAGATION_DELAY_S <= end_s <= request.ended_s + _ENDPOINT_PROPAGATION_DELAY_S
@@ -128,7 +132,7 @@ def _fell_on_an_end(request: Request, ends_s: Sequence[float], sent: Sequence[Re
     return is_near_an_end and not _was_stalled(request, sent)
 
 
-def _was_stalled(request: Request, sent: Sequence[Request]) -> bool:
+def _was_stalled(request: ServiceRequest, sent: Sequence[ServiceRequest]) -> bool:
     """Whether it took far longer than usual. A pod without CPU may not get to it before its preStop pause is over."""
     latencies_s = [answered.latency_s for answered in sent if answered.is_ok and answered.path == request.path]
     usual_s = median(latencies_s) if latencies_s else 0.0

@@ -7,16 +7,16 @@ from collections.abc import Iterable, Sequence
 from typing import TypeVar
 
 from sim.history import Outcome
-from sim.verify.events.clients import FirstAnswer, Request, RouteName
-from sim.verify.events.common import HttpAnswer
+from sim.verify.events.clients import FirstAnswer, RouteName, ServiceRequest
+from sim.verify.events.common import HttpOutcome
 
 _FAILURES = {"cut": "cut off", "timeout": "timed out"}
-_Sent = TypeVar("_Sent", Request, FirstAnswer)
+_Sent = TypeVar("_Sent", ServiceRequest, FirstAnswer)
 
 
-def requests_after_good_baseline(requests: Iterable[Request], fault_s: float) -> list[Request]:
+def requests_after_good_baseline(requests: Iterable[ServiceRequest], fault_s: float) -> list[ServiceRequest]:
     """The requests that ended after ``fault_s``, on paths where some had ended before it and none of those failed."""
-    by_route: dict[RouteName, list[Request]] = defaultdict(list)
+    by_route: dict[RouteName, list[ServiceRequest]] = defaultdict(list)
     for request in requests:
         by_route[request.route].append(request)
     counting = []
@@ -31,19 +31,19 @@ def failed(requests: Iterable[_Sent]) -> list[_Sent]:
     return [request for request in requests if request.outcome is Outcome.FAILED]
 
 
-def fails_mostly(requests: Sequence[Request]) -> bool:
+def fails_mostly(requests: Sequence[ServiceRequest]) -> bool:
     """Whether at least half have failed, and more than one: that may have met a stale connection."""
     return len(failed(requests)) >= max(2, len(requests) / 2)
 
 
-def how_it_failed(answer: HttpAnswer) -> str:
+def how_it_failed(answer: HttpOutcome) -> str:
     """``cut off``, ``refused``, ``timed out`` or ``status 503``."""
     if answer.failure:
         return _FAILURES.get(answer.failure, answer.failure)
     return f"status {answer.status}"
 
 
-def failures_in_words(requests: Iterable[Request]) -> str:
+def failures_in_words(requests: Iterable[ServiceRequest]) -> str:
     """``GET /: 4 cut off, 2 with status 503``."""
     by_path: dict[str, Counter[str]] = defaultdict(Counter)
     for request in requests:

@@ -15,7 +15,7 @@ from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.predicted.sigterm import IGNORES_SIGTERM
 from sim.verify.checks.subjects import Subjects, container_named
 from sim.verify.events.drills import TurnEnd
-from sim.verify.events.pods import Change, ContainerStop, PodEnding
+from sim.verify.events.pods import ContainerStop, PodEnding, PodTransition
 
 _RULE = measured(IGNORES_SIGTERM)
 _MIN_GRACE_PERIOD_S = 5
@@ -35,7 +35,7 @@ def judge_stopping(observations: Sequence[Observation], inventory: Inventory) ->
         if container is None:
             continue
         details: Details = {"aspect": name, "place": subjects.place(subject, *container.path, "command")}
-        if kills := [stop for stop in stops if stop.change is Change.KILLED]:
+        if kills := [stop for stop in stops if stop.change is PodTransition.KILLED]:
             yield _killed(kills, len(stops), observations, details)
         else:
             yield _RULE.passed(subject, f"Container {name} stopped within its grace period.", **details)
@@ -71,7 +71,7 @@ def _excusing_shortage(kills: Sequence[ContainerStop], stops: int, observations:
 
 
 def _shortage_around(kill: ContainerStop, turn_ends: Sequence[TurnEnd]) -> str:
-    own = (end for end in turn_ends if end.lane == kill.lane and end.t_s >= kill.t_s)
+    own = (end for end in turn_ends if end.track == kill.track and end.t_s >= kill.t_s)
     end = min(own, key=lambda end: end.t_s, default=None)
     return shortage_in(end) if end else ""
 

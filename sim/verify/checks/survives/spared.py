@@ -38,7 +38,7 @@ def judge_spared(observations: Sequence[Observation], subjects: Subjects) -> Ite
             yield _predicted_loss(occasions[0], reason.loss, evidence, subjects)
         elif not reason.blocks_drains:
             fix = f"{flag}, if everything there may be lost." if reason.unless_disposable else ""
-            details: Details = {"aspect": drills, "mend": fix, "place": subjects.place(subject)}
+            details: Details = {"aspect": drills, "fix": fix, "place": subjects.place(subject)}
             message = f"Skipped ({drills}), because {reason.why}."
             answers = dict.fromkeys(spared.evidence for spared in occasions if spared.evidence)
             yield left_out_rule(Step.SURVIVES).unknown(
@@ -63,7 +63,7 @@ def _predicted_loss(spared: Spared, loss: Loss, evidence: Sequence[str], subject
     details: Details = {
         "aspect": spared.drill,
         "place": subjects.place(subject, *path, *loss.field),
-        "mend": cache_fix(server, fix) if loss.is_cache else fix,
+        "fix": cache_fix(server, fix) if loss.is_cache else fix,
         "facts": replace(facts, predicted=True, drills=(spared.drill,)),
     }
     # Its other pods may have a copy, and a cache's data may be worth nothing: then it is only likely to break.

@@ -13,11 +13,11 @@ from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.verify.checks.survives.requests import requests_after_good_baseline
 from sim.verify.events import operations as ops
-from sim.verify.events.clients import Depends, Request
+from sim.verify.events.clients import Depends, ServiceRequest
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.drills import Healing, Held, TurnEnd
-from sim.verify.events.event import Event, LaneId, lane_of
-from sim.verify.events.pods import Change, PodChange
+from sim.verify.events.event import Event, TrackId, track_of
+from sim.verify.events.pods import PodChange, PodTransition
 
 _OF_CLIENTS = frozenset(
     {ops.REQUEST, ops.FIRST_ANSWER, ops.POD, ops.HELD, ops.READINESS, ops.TRIED_ALONE, ops.SAMPLE}
@@ -66,17 +66,17 @@ class Turn:
             self._decoded[kind, target] = kind.all_in(self.observations.get((kind.op, target), ()))
         return self._decoded[kind, target]
 
-    def changes(self, workload: str, *kinds: Change) -> list[PodChange]:
+    def changes(self, workload: str, *kinds: PodTransition) -> list[PodChange]:
         return [event for event in self.of(PodChange, workload) if event.change in kinds]
 
     def outages(self) -> list[Held]:
         """The outage or hang of each dependency that it hit."""
         return [outage for workload in self.hit for outage in self.of(Held, workload)]
 
-    def all_requests_to(self, workload: str) -> list[Request]:
-        return [request for service in self.services.get(workload, ()) for request in self.of(Request, service)]
+    def all_requests_to(self, workload: str) -> list[ServiceRequest]:
+        return [request for service in self.services.get(workload, ()) for request in self.of(ServiceRequest, service)]
 
-    def requests_to(self, workload: str) -> list[Request]:
+    def requests_to(self, workload: str) -> list[ServiceRequest]:
         """The requests that the fault could reach, on the paths that answered well before it."""
         return requests_after_good_baseline(self.all_requests_to(workload), self.fault_s)
 
@@ -85,13 +85,13 @@ def turns_in(observations: Sequence[Observation], inventory: Inventory) -> list[
     """The turns, in the order of their ends. One that was broken off is left out."""
     services = services_by_workload(inventory)
     turns = []
-    by_lane: dict[LaneId, dict[tuple[str, str], list[Observation]]] = defaultdict(lambda: defaultdict(list))
+    by_track: dict[TrackId, dict[tuple[str, str], list[Observation]]] = defaultdict(lambda: defaultdict(list))
     for observation in observations:
         if observation.op in _OF_CLIENTS:
-            by_lane[lane_of(observation)][observation.op, observation.target].append(observation)
+            by_track[track_of(observation)][observation.op, observation.target].append(observation)
         elif observation.op == ops.TURN:
             end = TurnEnd.from_observation(observation)
-            pending = by_lane.pop(end.lane, {})
+            pending = by_track.pop(end.track, {})
             during = {key: _observations_since(end.began_s, earlier) for key, earlier in pending.items()}
             turns.append(Turn(end, during, services))
     return turns

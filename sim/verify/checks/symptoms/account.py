@@ -13,26 +13,26 @@ from sim.result import Details, Result, Rule, Severity
 from sim.servers.discovered.container import FieldPath
 from sim.support.wording import counted, some
 from sim.verdict import Status
+from sim.verify.checks.log_excerpts import error_lines
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.subjects import container_named, end_of_log, last_error_line, log_lines, not_checked
 from sim.verify.checks.survives.copies import by_copy
-from sim.verify.checks.symptoms.attribution import Attribution, Explanation, Findings
+from sim.verify.checks.symptoms.attribution import Attribution, ExplainingResults, Explanation
 from sim.verify.checks.symptoms.requests import failed_requests
 from sim.verify.checks.symptoms.rules import CRASHES, EXPLAINED, POD_FAILS, PROBE_FAILS, REQUESTS_FAIL, WARNING_PERSISTS
-from sim.verify.checks.telling_lines import error_lines
 from sim.verify.events.drills import TurnEnd
 from sim.verify.events.event import FIRST_COPY, copy_of
-from sim.verify.events.symptoms import OOM_KILLED, QUIET_DURATION_S, Kind, Symptom, WatchEnded
+from sim.verify.events.symptoms import OOM_KILLED, QUIET_DURATION_S, Symptom, SymptomKind, WatchEnded
 
 _RULES = {
-    Kind.EXIT: CRASHES,
-    Kind.PROBE_KILL: PROBE_FAILS,
-    Kind.PROBE_FAILURE: PROBE_FAILS,
-    Kind.UNREADY: PROBE_FAILS,
-    Kind.NOT_STARTED: POD_FAILS,
-    Kind.FAILED: POD_FAILS,
-    Kind.WARNING: WARNING_PERSISTS,
-    Kind.REQUEST: REQUESTS_FAIL,
+    SymptomKind.EXIT: CRASHES,
+    SymptomKind.PROBE_KILL: PROBE_FAILS,
+    SymptomKind.PROBE_FAILURE: PROBE_FAILS,
+    SymptomKind.UNREADY: PROBE_FAILS,
+    SymptomKind.NOT_STARTED: POD_FAILS,
+    SymptomKind.FAILED: POD_FAILS,
+    SymptomKind.WARNING: WARNING_PERSISTS,
+    SymptomKind.REQUEST: REQUESTS_FAIL,
 }
 _CRASH_LOOP = "CrashLoopBackOff"
 _REPEATED = 3
@@ -63,7 +63,7 @@ def judge_symptoms(
     if FIRST_COPY not in ends or not ends[FIRST_COPY].pods:
         yield EXPLAINED.unknown("", "No pod was watched.", **not_checked(NotChecked.NOTHING_TO_TEST))
         return
-    findings = Findings(results, running)
+    findings = ExplainingResults(results, running)
     counts: Counter[Explanation] = Counter()
     worst: dict[tuple[str, str, str], Result] = {}
     for history in by_copy(observations):
@@ -82,7 +82,11 @@ def judge_symptoms(
 
 
 def _judge_copy(
-    history: Sequence[Observation], end: WatchEnded, running: Running, findings: Findings, counts: Counter[Explanation]
+    history: Sequence[Observation],
+    end: WatchEnded,
+    running: Running,
+    findings: ExplainingResults,
+    counts: Counter[Explanation],
 ) -> Iterator[Result]:
     """Yields the findings of one copy, and adds its symptoms to ``counts``. A fault explains nothing on another."""
     if not end.is_ok:
@@ -107,14 +111,14 @@ def _gravest_first(result: Result) -> tuple[int, bool]:
 
 
 def _rule_of(symptom: Symptom) -> Rule:
-    keeps_exiting = symptom.kind is Kind.UNREADY and symptom.reason in {_CRASH_LOOP, OOM_KILLED}
+    keeps_exiting = symptom.kind is SymptomKind.UNREADY and symptom.reason in {_CRASH_LOOP, OOM_KILLED}
     return CRASHES if keeps_exiting else _RULES[symptom.kind]
 
 
 def _aspect_of(symptom: Symptom) -> str:
-    if symptom.kind is Kind.WARNING:
+    if symptom.kind is SymptomKind.WARNING:
         return symptom.reason
-    return symptom.created or ("without a fault" if symptom.kind is Kind.REQUEST else symptom.container)
+    return symptom.created or ("without a fault" if symptom.kind is SymptomKind.REQUEST else symptom.container)
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,7 +145,7 @@ class _Judge:
             "aspect": aspect,
             "place": self.running.subjects.place(shown.target, *self._field(finding)),
             "severity": finding.severity,
-            "mend": finding.fix or rule.mend,
+            "fix": finding.fix or rule.fix,
             "numbers": {"symptoms": len(symptoms), "first_s": round(symptoms[0].t_s, 1)},
             "facts": Facts(reason=shown.reason, quotes=quotes, container=shown.container, probe=shown.probe),
         }
@@ -150,7 +154,7 @@ class _Judge:
         evidence = list(self._evidence(shown))
         if finding.severity.is_error and (doubt := self.running.doubts.about_symptom(shown)):
             return rule.unknown(
-                shown.target, f"{finding.what}, but {doubt}.", *evidence, **details | {"mend": doubt.fix}
+                shown.target, f"{finding.what}, but {doubt}.", *evidence, **details | {"fix": doubt.fix}
             )
         return rule.failed(shown.target, f"{finding.what}.", *evidence, **details)
 
@@ -163,12 +167,14 @@ class _Judge:
     def _evidence(self, shown: Symptom) -> Iterator[str]:
         when = f"{shown.name}, {shown.t_s:.0f} s into the run"
         yield f"{when}: {shown.message}" if shown.message else when
-        yield from log_lines(shown.log) if shown.kind in {Kind.EXIT, Kind.FAILED} else last_error_line(shown.log)
+        yield from (
+            log_lines(shown.log) if shown.kind in {SymptomKind.EXIT, SymptomKind.FAILED} else last_error_line(shown.log)
+        )
         if shown.timeout_s:
             yield f"other work on this machine delayed the run by {self.attribution.lost_s(shown):.0f} s at that time"
 
     def _exits(self, symptoms: Sequence[Symptom]) -> _Finding:
-        exits = [symptom for symptom in symptoms if symptom.kind is Kind.EXIT]
+        exits = [symptom for symptom in symptoms if symptom.kind is SymptomKind.EXIT]
         whose = f"Its container {symptoms[0].container}"
         if symptoms[0].created:
             whose = f"The container {symptoms[0].container} of {symptoms[0].created}"
@@ -203,15 +209,15 @@ class _Judge:
         return _Finding(exits[0], what, Severity.WARNING if is_looping or is_felt else Severity.NOTE, fix)
 
     def _probes(self, symptoms: Sequence[Symptom]) -> _Finding | None:
-        kills = [symptom for symptom in symptoms if symptom.kind is Kind.PROBE_KILL]
-        unready = [symptom for symptom in symptoms if symptom.kind is Kind.UNREADY]
+        kills = [symptom for symptom in symptoms if symptom.kind is SymptomKind.PROBE_KILL]
+        unready = [symptom for symptom in symptoms if symptom.kind is SymptomKind.UNREADY]
         errors = [kill for kill in kills if not kill.timeout_s] + [symptom for symptom in unready if symptom.lasts]
         if not kills and not unready and len(symptoms) < _REPEATED:
             return None
         shown = (errors or kills or unready or symptoms)[0]
         probe = shown.probe or "readinessProbe"
         what = f"Its {probe} {'timed out' if shown.timeout_s else 'failed'} without a fault"
-        if shown.kind is Kind.PROBE_KILL:
+        if shown.kind is SymptomKind.PROBE_KILL:
             what += f", and restarted {shown.container}{_how_often(kills)}"
         elif shown.lasts:
             what += f", and the pod was still not Ready after {shown.duration_s:.0f} s"
@@ -232,7 +238,7 @@ class _Judge:
         which = "Its pod"
         if shown.created:
             which = "It" if shown.created == shown.target else f"{shown.created}, which it creates,"
-        how = "fails" if shown.kind is Kind.FAILED else "does not start"
+        how = "fails" if shown.kind is SymptomKind.FAILED else "does not start"
         reason = "" if shown.reason == _CRASH_LOOP else f" ({shown.reason})"
         return _Finding(shown, f"{which} {how}{reason}", Severity.ERROR if is_final(shown) else Severity.WARNING)
 

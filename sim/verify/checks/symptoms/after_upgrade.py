@@ -35,7 +35,7 @@ def judge_after_upgrade(upgraded: Sequence[Observation], running: Running, known
                 result,
                 rule=AFTER_UPGRADE,
                 aspect=f"{result.rule.name} {result.aspect}",
-                mend=AFTER_UPGRADE.mend if result.status is Status.FAIL else result.mend,
+                fix=AFTER_UPGRADE.fix if result.status is Status.FAIL else result.fix,
             )
 
 

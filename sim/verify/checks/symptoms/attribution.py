@@ -11,12 +11,12 @@ from sim.history import Observation
 from sim.result import Result
 from sim.support.contention import Contention
 from sim.verdict import Status
+from sim.verify.checks.log_excerpts import has_lost_a_connection
 from sim.verify.checks.starts.running import Running
-from sim.verify.checks.telling_lines import has_lost_a_connection
 from sim.verify.events import operations as ops
 from sim.verify.events.application_load import AfterLoad, DrillAtRate
 from sim.verify.events.drills import Healing
-from sim.verify.events.symptoms import OOM_KILLED, Disturbed, Kind, Symptom, WatchEnded
+from sim.verify.events.symptoms import OOM_KILLED, Disturbed, Symptom, SymptomKind, WatchEnded
 
 _LAG_S = 5.0
 """The kubelet reports a change, and kube-proxy follows it, within this time."""
@@ -51,7 +51,7 @@ class Explanation(StrEnum):
     CONTENTION = "contention"
 
 
-class Findings:
+class ExplainingResults:
     """The results that keep the run from passing, and so may stand for a symptom. A warning hides none."""
 
     def __init__(self, results: Iterable[Result], running: Running) -> None:
@@ -85,7 +85,7 @@ class Findings:
         subject = symptom.target
         if self._concern(subject, self._not_started) or (is_under_load and self._concern(subject, self._overloaded)):
             return True
-        if symptom.kind is Kind.REQUEST and self._concern(subject, self._failing_requests):
+        if symptom.kind is SymptomKind.REQUEST and self._concern(subject, self._failing_requests):
             return True
         return is_after_a_fault and self._concern(subject, self._down) and symptom.reason != OOM_KILLED
 
@@ -95,7 +95,7 @@ class Findings:
 
 class Attribution:
     def __init__(
-        self, observations: Sequence[Observation], end: WatchEnded, running: Running, findings: Findings
+        self, observations: Sequence[Observation], end: WatchEnded, running: Running, findings: ExplainingResults
     ) -> None:
         self._running = running
         self.with_consequences: set[Symptom] = set()
@@ -119,7 +119,7 @@ class Attribution:
 
     def explain_all(self, symptoms: Sequence[Symptom]) -> list[tuple[Symptom, Explanation | None]]:
         """What follows from a symptom that is left belongs to that one's finding."""
-        restarts = [symptom for symptom in symptoms if symptom.kind in {Kind.EXIT, Kind.PROBE_KILL}]
+        restarts = [symptom for symptom in symptoms if symptom.kind in {SymptomKind.EXIT, SymptomKind.PROBE_KILL}]
         distinct = [symptom for symptom in symptoms if not _is_part_of_a_restart(symptom, restarts)]
         explained = [(symptom, self._explain(symptom)) for symptom in distinct]
         outages = [symptom for symptom, why in explained if why is None and _takes_a_pod_away(symptom)]
@@ -153,7 +153,7 @@ class Attribution:
             return Explanation.START
         if self._is_of_sim(symptom) or (is_under_load and symptom.timeout_s and not symptom.lasts):
             return Explanation.SIM
-        delay_s = symptom.timeout_s if symptom.kind is Kind.REQUEST else symptom.timeout_s + symptom.duration_s
+        delay_s = symptom.timeout_s if symptom.kind is SymptomKind.REQUEST else symptom.timeout_s + symptom.duration_s
         if symptom.timeout_s and delay_s <= self.lost_s(symptom):
             return Explanation.CONTENTION
         return None
@@ -162,9 +162,9 @@ class Attribution:
         """A restart counts only if step 6 has recorded it, and so reports it."""
         if not any(load.is_overload and _is_during(symptom, load) for load in self._loads):
             return False
-        if symptom.kind in {Kind.EXIT, Kind.PROBE_KILL}:
+        if symptom.kind in {SymptomKind.EXIT, SymptomKind.PROBE_KILL}:
             return (symptom.target, symptom.container) in self._restarted_under_load
-        return symptom.kind in {Kind.PROBE_FAILURE, Kind.UNREADY, Kind.REQUEST}
+        return symptom.kind in {SymptomKind.PROBE_FAILURE, SymptomKind.UNREADY, SymptomKind.REQUEST}
 
     def _is_part_of_a_start(self, symptom: Symptom) -> bool:
         """Whether it came before its pod, or all workloads, had started. Until then a program may miss the others."""
@@ -172,19 +172,21 @@ class Attribution:
         start = self._running.starts.get(symptom.target)
         if symptom.reason == OOM_KILLED:
             return is_early and start is not None and start.crash is not None
-        if symptom.kind is Kind.EXIT and symptom.was_ready:
+        if symptom.kind is SymptomKind.EXIT and symptom.was_ready:
             lacked_a_server = has_lost_a_connection(symptom.log)
             if symptom.has_started:
                 return is_early and lacked_a_server
             return lacked_a_server or symptom.t_s - symptom.ran_s <= self._started_s
-        if symptom.kind in {Kind.EXIT, Kind.PROBE_KILL}:
+        if symptom.kind in {SymptomKind.EXIT, SymptomKind.PROBE_KILL}:
             return not symptom.was_ready or (is_early and bool(symptom.timeout_s))
-        if symptom.kind in {Kind.FAILED, Kind.NOT_STARTED}:
+        if symptom.kind in {SymptomKind.FAILED, SymptomKind.NOT_STARTED}:
             return (
                 is_early and start is not None and start.is_ok and not symptom.created and symptom.reason != "Evicted"
             )
         return (
-            symptom.kind is not Kind.REQUEST and is_early and symptom.ended_s <= self._started_s + _RESTART_DURATION_S
+            symptom.kind is not SymptomKind.REQUEST
+            and is_early
+            and symptom.ended_s <= self._started_s + _RESTART_DURATION_S
         )
 
     def _is_of_sim(self, symptom: Symptom) -> bool:
@@ -204,13 +206,13 @@ class Attribution:
         needs_it = not self._running.needs_of(subject).isdisjoint(fault.hit)
         if not _is_during(symptom, fault):
             # An idle client learns only when it next uses its connection that the server was gone.
-            has_lived_through_it = symptom.kind is Kind.EXIT and symptom.t_s - symptom.ran_s < fault.t_s
+            has_lived_through_it = symptom.kind is SymptomKind.EXIT and symptom.t_s - symptom.ran_s < fault.t_s
             return (
                 has_lived_through_it
                 and (needs_it or self._may_need(subject, fault))
                 and has_lost_a_connection(symptom.log)
             )
-        if symptom.created and symptom.kind in {Kind.FAILED, Kind.NOT_STARTED}:
+        if symptom.created and symptom.kind in {SymptomKind.FAILED, SymptomKind.NOT_STARTED}:
             depends = needs_it or subject in fault.hit or subject not in self._running.starts
             return has_lost_a_connection(symptom.log) or (depends and symptom.created in self._succeeded)
         return (needs_it and symptom.reason != "Evicted") or self._is_near_effect(symptom, fault, is_hit=is_hit)
@@ -218,8 +220,10 @@ class Attribution:
     def _is_near_effect(self, symptom: Symptom, fault: Disturbed, *, is_hit: bool) -> bool:
         """Whether the fault explains it, although it has hit nothing that the workload is known to need."""
         subject = symptom.target
-        is_fatal = symptom.kind in {Kind.EXIT, Kind.PROBE_KILL, Kind.FAILED} and not symptom.timeout_s
-        if is_hit and symptom.timeout_s and symptom.kind in {Kind.UNREADY, Kind.PROBE_KILL}:
+        is_fatal = (
+            symptom.kind in {SymptomKind.EXIT, SymptomKind.PROBE_KILL, SymptomKind.FAILED} and not symptom.timeout_s
+        )
+        if is_hit and symptom.timeout_s and symptom.kind in {SymptomKind.UNREADY, SymptomKind.PROBE_KILL}:
             # The turn goes on while its clients recover, but by then the workload itself has.
             asked_s = symptom.t_s - symptom.timeout_s
             if any(fault.began_s < healed_s < asked_s - _LAG_S for healed_s in self._healed_s[subject]):
@@ -249,7 +253,7 @@ class Attribution:
         needs_of = self._running.needs_of
         if symptom.lasts and not outage.lasts:
             return False
-        if symptom.kind is Kind.REQUEST:
+        if symptom.kind is SymptomKind.REQUEST:
             # A pod that is away gives no answer, and a proxy in front of it gives another status.
             is_own = outage.target == symptom.target and symptom.status != HTTPStatus.INTERNAL_SERVER_ERROR
             return is_own or outage.target in needs_of(symptom.target)
@@ -259,17 +263,17 @@ class Attribution:
 
 def _is_during(symptom: Symptom, disturbance: Disturbed) -> bool:
     """A request that was under way when it began counts. A pod that was unready before it does not."""
-    latest_s = symptom.ended_s if symptom.kind in {Kind.REQUEST, Kind.PROBE_KILL} else symptom.t_s
+    latest_s = symptom.ended_s if symptom.kind in {SymptomKind.REQUEST, SymptomKind.PROBE_KILL} else symptom.t_s
     return disturbance.began_s <= latest_s and symptom.t_s <= disturbance.t_s + _LAG_S
 
 
 def _takes_a_pod_away(symptom: Symptom) -> bool:
-    return symptom.kind in {Kind.EXIT, Kind.PROBE_KILL, Kind.UNREADY} and not symptom.created
+    return symptom.kind in {SymptomKind.EXIT, SymptomKind.PROBE_KILL, SymptomKind.UNREADY} and not symptom.created
 
 
 def _is_part_of_a_restart(symptom: Symptom, restarts: Sequence[Symptom]) -> bool:
     """A pod is unready while its container restarts, and that is no second symptom."""
-    if symptom.kind not in {Kind.UNREADY, Kind.PROBE_FAILURE} or symptom.lasts or symptom.timeout_s:
+    if symptom.kind not in {SymptomKind.UNREADY, SymptomKind.PROBE_FAILURE} or symptom.lasts or symptom.timeout_s:
         return False
     of_pod = (restart for restart in restarts if (restart.target, restart.name) == (symptom.target, symptom.name))
     return any(symptom.t_s - _LAG_S <= restart.ended_s <= symptom.ended_s + _LAG_S for restart in of_pod)

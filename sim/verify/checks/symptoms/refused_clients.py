@@ -21,7 +21,7 @@ NOT_SET_UP = Rule(
     "rejects its login and has no session of any other application.",
     reason="The server is Ready, and the errors appear in its clients. It creates its accounts and runs its init "
     "scripts only once, on an empty volume.",
-    mend="Give the server and its clients the same user and database, and the password from the same Secret.",
+    fix="Give the server and its clients the same user and database, and the password from the same Secret.",
 )
 EXPLAINED = ("does-not-start", "container-crashes", "requests-fail", "url-fails", "route-fails", "journey-fails")
 """The rules of the client's errors."""
@@ -57,6 +57,6 @@ def _not_set_up(refusals: Sequence[ClientRefused], subjects: Subjects) -> Result
         message,
         *evidence,
         place=subjects.place(first.target, *subjects.servers[first.target].container.path, "env"),
-        mend=NOT_SET_UP.mend if first.is_login else _CREATE_SCHEMA,
+        fix=NOT_SET_UP.fix if first.is_login else _CREATE_SCHEMA,
         facts=Facts(clients=tuple(words), quotes=tuple(words.values())),
     )

@@ -9,10 +9,10 @@ from dataclasses import replace
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.verify.checks.survives.requests import how_it_failed
-from sim.verify.events.clients import Request
+from sim.verify.events.clients import ServiceRequest
 from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite, journey_name
 from sim.verify.events.servers import Write
-from sim.verify.events.symptoms import Kind, LastLog, Symptom
+from sim.verify.events.symptoms import LastLog, Symptom, SymptomKind
 
 _PROMPT_S = 1.0
 """A failure that took longer may be a timeout: sim's own, or one in the application."""
@@ -22,7 +22,7 @@ def failed_requests(observations: Sequence[Observation], inventory: Inventory) -
     failures = [observation for observation in observations if observation.outcome is not Outcome.OK]
     logs = defaultdict(str, {last.target: last.log for last in LastLog.all_in(observations)})
     behind = {str(service.id): str(service.workloads[0].id) for service in inventory.services if service.workloads}
-    for request in Request.all_in(failures):
+    for request in ServiceRequest.all_in(failures):
         if request.outcome is Outcome.FAILED and request.target in behind:
             symptom = _symptom(
                 behind[request.target], f"GET {request.path}", how_it_failed(request), request.t_s, request.latency_s
@@ -54,7 +54,7 @@ def _symptom(workload: str, name: str, message: str, sent_s: float, latency_s: f
         t_s=sent_s,
         target=workload,
         outcome=Outcome.FAILED,
-        kind=Kind.REQUEST,
+        kind=SymptomKind.REQUEST,
         duration_s=latency_s,
         name=name,
         message=message,

@@ -16,9 +16,9 @@ from sim.verify.checks.subjects import end_of_log, last_error_line, not_checked
 from sim.verify.checks.survives.requests import how_it_failed
 from sim.verify.checks.symptoms.rules import NOT_SERVED, PODS_DIFFER, REQUESTS_FAIL, ROUTE_FAILS, URL_FAILS
 from sim.verify.events.common import RATE_LIMITS, TURNED_AWAY
-from sim.verify.events.routes import Reply, RouteChecked, Source
+from sim.verify.events.routes import Reply, RouteChecked, RouteSource
 
-_RULES = {Source.URL: URL_FAILS, Source.INGRESS: ROUTE_FAILS, Source.GUESS: REQUESTS_FAIL}
+_RULES = {RouteSource.URL: URL_FAILS, RouteSource.INGRESS: ROUTE_FAILS, RouteSource.GUESS: REQUESTS_FAIL}
 _OF_A_WRONG_HOST = frozenset({HTTPStatus.BAD_REQUEST, HTTPStatus.MISDIRECTED_REQUEST})
 _STALLING_SHARE = 0.5
 """With less contention, a request that times out would be very slow on a quiet machine too."""
@@ -39,7 +39,7 @@ def _judge_route(route: RouteChecked, running: Running) -> Result | None:
         return _not_requested(route, details)
     if wrong := [reply for reply in route.replies if _is_wrong(route, reply)]:
         return _judge_failure(route, wrong, running, details)
-    if route.source is Source.GUESS:
+    if route.source is RouteSource.GUESS:
         return None
     reply = route.replies[0]
     if reply.status in {HTTPStatus.NOT_FOUND, HTTPStatus.BAD_REQUEST} and not route.has_path_below:
@@ -55,11 +55,11 @@ def _not_requested(route: RouteChecked, details: Details) -> Result:
     rule = _RULES[route.source]
     subject = route.target
     if route.fix:
-        return rule.failed(subject, f"{route.name} leads nowhere: {route.message}.", **details | {"mend": route.fix})
+        return rule.failed(subject, f"{route.name} leads nowhere: {route.message}.", **details | {"fix": route.fix})
     message = f"{route.name} was not requested: {route.message.rstrip('.') or 'its Service has no endpoint'}."
     if route.not_checked:
         return rule.unknown(subject, message, **details | not_checked(route.not_checked))
-    return rule.unknown(subject, message, **details | {"mend": "Correct the Service, or the URL in sim.toml."})
+    return rule.unknown(subject, message, **details | {"fix": "Correct the Service, or the URL in sim.toml."})
 
 
 def _is_good(reply: Reply) -> bool:
@@ -74,11 +74,11 @@ def _is_client_error(reply: Reply) -> bool:
 def _is_wrong(route: RouteChecked, reply: Reply) -> bool:
     if _is_good(reply) or reply.status in TURNED_AWAY:
         return False
-    if route.source is Source.URL or any(map(_is_good, route.replies)):
+    if route.source is RouteSource.URL or any(map(_is_good, route.replies)):
         return True
     if not _is_client_error(reply):
         return reply.status != HTTPStatus.NOT_IMPLEMENTED  # it may take other methods
-    if route.source is Source.GUESS:
+    if route.source is RouteSource.GUESS:
         return False
     if reply.status == HTTPStatus.NOT_FOUND:
         return not route.is_prefix and not route.has_path_below
@@ -98,24 +98,24 @@ def _judge_failure(route: RouteChecked, wrong: Sequence[Reply], running: Running
     what = f"GET {route.name} fails ({how_it_failed(first)})"
     evidence = [*_differences(route, wrong), *last_error_line(route.log)]
     details["facts"] = Facts(quotes=end_of_log(route.log), referenced=route.service)
-    if not route.speaks_http and route.source is Source.INGRESS and first.failure in {"cut", "not HTTP"}:
+    if not route.speaks_http and route.source is RouteSource.INGRESS and first.failure in {"cut", "not HTTP"}:
         return rule.unknown(subject, f"{what}, but its port may not speak plain HTTP.", *evidence, **details)
     if not _is_client_error(first) and (absent := running.not_started_for(subject)):
         message = f"{what}, but {running.subjects.names(absent)} did not start."
         return rule.unknown(subject, message, *evidence, **details | not_checked(NotChecked.REPORTED_ELSEWHERE))
     if doubt := running.doubts.about_answer(subject, route.log, is_client_error=_is_client_error(first)):
-        return rule.unknown(subject, f"{what} here, but {doubt}.", *evidence, **details | {"mend": doubt.fix})
+        return rule.unknown(subject, f"{what} here, but {doubt}.", *evidence, **details | {"fix": doubt.fix})
     if all(reply.failure == "timeout" for reply in wrong):
-        if route.source is Source.GUESS:  # it may be a long poll
+        if route.source is RouteSource.GUESS:  # it may be a long poll
             details["severity"] = Severity.WARNING
         elif Contention.from_rows(route.contention or ()).mean().lost_share >= _STALLING_SHARE:
             return rule.unknown(subject, f"{what}, but {shortage_in(route)}.", *evidence, **details)
     if _rejects_its_host(route, first):
-        details["mend"] = f"Add {first.host} to the hosts that the application allows, or correct that name."
+        details["fix"] = f"Add {first.host} to the hosts that the application allows, or correct that name."
     elif any(reply.pod and _is_good(reply) for reply in route.replies):
-        details["mend"] = PODS_DIFFER
+        details["fix"] = PODS_DIFFER
     elif first.status == HTTPStatus.NOT_FOUND:
-        details["mend"] = f"Have the application serve {first.path}, for example by its base path, or correct the path."
+        details["fix"] = f"Have the application serve {first.path}, for example by its base path, or correct the path."
     return rule.failed(subject, f"{what} before any fault.", *evidence, **details)
 
 

@@ -10,7 +10,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.permissions import has_role
 from sim.verify.cluster.symptoms.sightings import Lineage
-from sim.verify.cluster.view import CONTROLLERS, View, controller_of, owner_of
+from sim.verify.cluster.view import CONTROLLERS, WorkloadView, controller_of, owner_of
 from sim.verify.events.drills import JobRun
 
 _WATCHED = {PODS.kind: PODS, **CONTROLLERS}
@@ -27,7 +27,7 @@ class Owner:
     doubt: str = ""
 
 
-def lineage_of(view: View, namespace: str, kind: str, name: str) -> Lineage:
+def lineage_of(view: WorkloadView, namespace: str, kind: str, name: str) -> Lineage:
     """Follows the owner references through the kinds that the view has."""
     links: list[tuple[str, str]] = []
     while (kind, name) not in links:

@@ -9,8 +9,8 @@ from datetime import datetime
 
 from sim.cluster.inspection.pod_status import container_statuses
 from sim.cluster.resources import Object
-from sim.verify.cluster.not_ready import Cause
-from sim.verify.events.symptoms import Kind
+from sim.verify.cluster.not_ready import NotReadyCause
+from sim.verify.events.symptoms import SymptomKind
 
 TIMED_OUT = re.compile(r"timed? ?out|deadline exceeded", re.IGNORECASE)
 _PROBE = re.compile(r"(liveness|readiness|startup) probe", re.IGNORECASE)
@@ -28,10 +28,10 @@ class Lineage:
 class Sighting:
     """The fields are those of ``Symptom``, with times of the clock. ``pod`` is empty for another object."""
 
-    kind: Kind
+    kind: SymptomKind
     lineage: Lineage
     pod: Object
-    cause: Cause
+    cause: NotReadyCause
     began_s: float
     ended_s: float
     lasts: bool = False
@@ -54,11 +54,11 @@ class Sighting:
     def timeout_s(self) -> float:
         if not self.probe or not TIMED_OUT.search(self.cause.message):
             return 0.0
-        failures = 1 if self.kind is Kind.PROBE_FAILURE else self.probe_spec.get("failureThreshold", 3)
+        failures = 1 if self.kind is SymptomKind.PROBE_FAILURE else self.probe_spec.get("failureThreshold", 3)
         return float(failures * self.probe_spec.get("timeoutSeconds", 1))
 
 
-def probe_in(cause: Cause) -> str:
+def probe_in(cause: NotReadyCause) -> str:
     """Returns the field of the probe that has failed; empty if none has."""
     named = _PROBE.search(cause.message) if cause.reason == "Unhealthy" else None
     return f"{named[1].lower()}Probe" if named else ""

@@ -14,7 +14,7 @@ from sim.cluster.inspection.pod_status import container_statuses, is_ending, is_
 from sim.cluster.inspection.readiness import has_condition
 from sim.cluster.probing.own_pods import is_own
 from sim.cluster.resources import EVENTS, JOBS, PODS, Object, name_of, namespace_of, uid_of
-from sim.verify.cluster.not_ready import Cause, cause_of, failed_probe
+from sim.verify.cluster.not_ready import NotReadyCause, cause_of, failed_probe
 from sim.verify.cluster.symptoms.owners import lineage_of
 from sim.verify.cluster.symptoms.sightings import (
     Lineage,
@@ -25,9 +25,9 @@ from sim.verify.cluster.symptoms.sightings import (
     ended_runs,
     runs_to_completion,
 )
-from sim.verify.cluster.view import CONTROLLERS, View, owner_of
+from sim.verify.cluster.view import CONTROLLERS, WorkloadView, owner_of
 from sim.verify.events.pods import STOPPED_BY_KUBELET
-from sim.verify.events.symptoms import OOM_KILLED, Kind
+from sim.verify.events.symptoms import OOM_KILLED, SymptomKind
 
 START_DURATION_S = 15.0
 """A container without a probe counts as started after this long. A pod may wait as long for a node or a Secret."""
@@ -38,7 +38,7 @@ _SIGKILL = 137
 _KILL_DELAY_S = 30.0
 """From a liveness probe's first failure to the kill, with the default period and threshold."""
 
-_OF_PROBES = frozenset({Kind.PROBE_FAILURE, Kind.PROBE_KILL, Kind.UNREADY})
+_OF_PROBES = frozenset({SymptomKind.PROBE_FAILURE, SymptomKind.PROBE_KILL, SymptomKind.UNREADY})
 
 _Run = tuple[str, str | None]
 """A container's name, and the id of one of its runs."""
@@ -63,7 +63,7 @@ class _Tracked:
 class SymptomWatch:
     """``read_log`` returns the telling lines for a sighting, if they may be read."""
 
-    def __init__(self, view: View, clock: Clock, read_log: Callable[[Sighting], str]) -> None:
+    def __init__(self, view: WorkloadView, clock: Clock, read_log: Callable[[Sighting], str]) -> None:
         self.sightings: list[Sighting] = []
         self.pods: list[Lineage] = []
         self.succeeded: set[Lineage] = set()
@@ -178,7 +178,9 @@ class SymptomWatch:
         tracked.live = live
         return tracked
 
-    def _sighting(self, kind: Kind, tracked: _Tracked, cause: Cause, at_s: float | None = None) -> Sighting:
+    def _sighting(
+        self, kind: SymptomKind, tracked: _Tracked, cause: NotReadyCause, at_s: float | None = None
+    ) -> Sighting:
         if at_s is None:  # reading a log may have delayed this look
             at_s = self._changed_s.get(uid_of(tracked.live), self._clock.now_s())
         return Sighting(
@@ -197,7 +199,7 @@ class SymptomWatch:
         involved = event["involvedObject"]
         tracked = self._tracked.get(involved.get("uid", ""))
         message = event.get("message", "")
-        cause = Cause(event.get("reason", ""), message, seen_at_s=math.inf, quoted=(message,))
+        cause = NotReadyCause(event.get("reason", ""), message, seen_at_s=math.inf, quoted=(message,))
         if tracked and message.startswith("Liveness"):
             tracked.liveness_failed_s[container_in(event)] = at_s
         is_warning = event.get("type") == "Warning"
@@ -207,7 +209,7 @@ class SymptomWatch:
                     self._view, namespace_of(event), involved.get("kind", ""), involved.get("name", "")
                 )
                 self.sightings.append(
-                    Sighting(kind=Kind.WARNING, lineage=lineage, pod={}, cause=cause, began_s=at_s, ended_s=at_s)
+                    Sighting(kind=SymptomKind.WARNING, lineage=lineage, pod={}, cause=cause, began_s=at_s, ended_s=at_s)
                 )
         elif tracked is None or is_ending(tracked.live) or cause.reason == "BackOff":  # that only follows an exit
             return
@@ -216,9 +218,9 @@ class SymptomWatch:
             self._note_probe_kill(tracked, container_in(event), message, at_s)
         elif is_warning and is_ready(tracked.live) and cause.reason == "Unhealthy":
             cause = failed_probe(involved["name"], container_in(event), message)
-            self.sightings.append(self._sighting(Kind.PROBE_FAILURE, tracked, cause, at_s))
+            self.sightings.append(self._sighting(SymptomKind.PROBE_FAILURE, tracked, cause, at_s))
         elif is_warning and is_ready(tracked.live):  # otherwise it is the cause of the pod's trouble
-            self.sightings.append(self._sighting(Kind.WARNING, tracked, cause, at_s))
+            self.sightings.append(self._sighting(SymptomKind.WARNING, tracked, cause, at_s))
 
     def _fatal_probe_failure(self, tracked: _Tracked, container: str) -> str:
         """Returns the message of the container's latest failed liveness or startup probe; empty without one."""
@@ -229,7 +231,7 @@ class SymptomWatch:
 
     def _note_probe_kill(self, tracked: _Tracked, container: str, message: str, at_s: float) -> None:
         cause = failed_probe(name_of(tracked.live), container, self._fatal_probe_failure(tracked, container) or message)
-        kill = self._sighting(Kind.PROBE_KILL, tracked, cause, at_s)
+        kill = self._sighting(SymptomKind.PROBE_KILL, tracked, cause, at_s)
         kill.log = self._read_log(kill)
         self.sightings.append(kill)
 
@@ -250,13 +252,15 @@ class SymptomWatch:
             if is_ready(pod):
                 self._end_trouble(tracked, has_succeeded=True)
             elif pod["status"].get("phase") == "Failed":
-                self._note_trouble(Kind.FAILED, tracked, self._cause(pod))
+                self._note_trouble(SymptomKind.FAILED, tracked, self._cause(pod))
             else:
-                self._note_trouble(Kind.UNREADY if tracked.was_ready else Kind.NOT_STARTED, tracked, self._cause(pod))
+                self._note_trouble(
+                    SymptomKind.UNREADY if tracked.was_ready else SymptomKind.NOT_STARTED, tracked, self._cause(pod)
+                )
 
-    def _cause(self, pod: Object) -> Cause:
+    def _cause(self, pod: Object) -> NotReadyCause:
         if reason := pod["status"].get("reason"):  # such as Evicted
-            return Cause(reason, pod["status"].get("message", ""), seen_at_s=math.inf)
+            return NotReadyCause(reason, pod["status"].get("message", ""), seen_at_s=math.inf)
         return cause_of({}, [pod], self._warnings[uid_of(pod)])
 
     def _look_at_task(self, tracked: _Tracked) -> None:
@@ -272,9 +276,9 @@ class SymptomWatch:
             attempts = max(restarts, job["status"].get("failed", 0) if job else 0)
             has_given_up = has_condition(job, "Failed") if job else phase == "Failed"
             seen_at_s = math.inf if has_given_up or attempts >= _HOPELESS_ATTEMPTS else 0.0
-            self._note_trouble(Kind.FAILED, tracked, replace(self._cause(pod), seen_at_s=seen_at_s))
+            self._note_trouble(SymptomKind.FAILED, tracked, replace(self._cause(pod), seen_at_s=seen_at_s))
         elif phase == "Pending":
-            self._note_trouble(Kind.NOT_STARTED, tracked, self._cause(pod))
+            self._note_trouble(SymptomKind.NOT_STARTED, tracked, self._cause(pod))
         elif not restarts:
             self._end_trouble(tracked, has_succeeded=True)
 
@@ -289,7 +293,9 @@ class SymptomWatch:
         if not cause.seen_at_s:
             self._end_trouble(tracked, has_succeeded=True)
         else:
-            self._note_trouble(Kind.FAILED if has_condition(controller, "Failed") else Kind.NOT_STARTED, tracked, cause)
+            self._note_trouble(
+                SymptomKind.FAILED if has_condition(controller, "Failed") else SymptomKind.NOT_STARTED, tracked, cause
+            )
 
     def _look_at_containers(self, tracked: _Tracked) -> None:
         for name, status in container_statuses(tracked.live).items():
@@ -310,8 +316,8 @@ class SymptomWatch:
         if name in tracked.being_killed:
             tracked.being_killed.remove(name)
             return
-        cause = Cause(reason, "", math.inf, pod=name_of(tracked.live), container=name, previous=is_previous)
-        sighting = self._sighting(Kind.EXIT, tracked, cause)
+        cause = NotReadyCause(reason, "", math.inf, pod=name_of(tracked.live), container=name, previous=is_previous)
+        sighting = self._sighting(SymptomKind.EXIT, tracked, cause)
         sighting.exit_code = code
         sighting.ran_s = duration_of_run_s(ended)
         if {"readinessProbe", "startupProbe"} & container_spec(tracked.live, name).keys():
@@ -323,19 +329,19 @@ class SymptomWatch:
         since_failure_s = sighting.began_s - tracked.liveness_failed_s.get(name, -math.inf)
         if since_failure_s <= _KILL_DELAY_S + grace_s and code in STOPPED_BY_KUBELET and reason != OOM_KILLED:
             # The kubelet drops events when there are many, also the one that announces its kill.
-            sighting.kind = Kind.PROBE_KILL
+            sighting.kind = SymptomKind.PROBE_KILL
             sighting.cause = replace(failed_probe(cause.pod, name, failure), previous=is_previous)
             if code == _SIGKILL:
                 sighting.began_s -= grace_s
         sighting.log = self._read_log(sighting)
         self.sightings.append(sighting)
 
-    def _note_trouble(self, kind: Kind, tracked: _Tracked, cause: Cause) -> None:
+    def _note_trouble(self, kind: SymptomKind, tracked: _Tracked, cause: NotReadyCause) -> None:
         if tracked.trouble and tracked.trouble.kind is not kind:
             self._end_trouble(tracked, has_succeeded=True)
         if tracked.trouble is None:
             tracked.trouble = self._sighting(kind, tracked, cause)
-            if kind is not Kind.NOT_STARTED and not self._is_first_look:
+            if kind is not SymptomKind.NOT_STARTED and not self._is_first_look:
                 tracked.trouble.log = self._read_log(tracked.trouble)
         tracked.trouble.cause = cause
         tracked.trouble.ended_s = self._clock.now_s()
@@ -344,8 +350,8 @@ class SymptomWatch:
         """Keeps the sighting, unless it was only a start or an attempt."""
         trouble = tracked.trouble
         tracked.trouble = None
-        if trouble is None or (has_succeeded and trouble.kind is not Kind.UNREADY):
+        if trouble is None or (has_succeeded and trouble.kind is not SymptomKind.UNREADY):
             return
         was_stuck = trouble.cause.seen_at_s and trouble.ended_s - trouble.began_s >= START_DURATION_S
-        if trouble.kind is not Kind.NOT_STARTED or was_stuck:
+        if trouble.kind is not SymptomKind.NOT_STARTED or was_stuck:
             self.sightings.append(trouble)

@@ -17,7 +17,7 @@ from sim.support.object_id import ObjectId
 from sim.support.waiting_text import waiting_text
 from sim.verdict import Fidelity
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.cluster.not_ready import Cause, cause_of
+from sim.verify.cluster.not_ready import NotReadyCause, cause_of
 from sim.verify.context import Verification
 from sim.verify.deployment.image_supply import obtain_late
 from sim.verify.deployment.operators.owned import Owned, owned_among
@@ -46,7 +46,7 @@ class _Wait:
     failing_s: float = 0.0
     needs_no_pods: bool = False
 
-    def note(self, owned: Owned, cause: Cause, passed_s: float) -> None:
+    def note(self, owned: Owned, cause: NotReadyCause, passed_s: float) -> None:
         self.stalled_s = self.stalled_s + passed_s if owned.progress <= self.arrived else 0.0
         self.arrived |= owned.progress
         self.ready_s = self.ready_s + passed_s if owned.is_ready(max(self.fewest_pods, 1)) else 0.0
@@ -162,7 +162,7 @@ class Operands:
                     replacement = Replacement(str(workload.id), image, used, provided.fidelity, provided.reason)
                     self.context.state.replacements.append(replacement)
 
-    def _record_not_ready(self, resource: ObjectId, owned: Owned, cause: Cause) -> None:
+    def _record_not_ready(self, resource: ObjectId, owned: Owned, cause: NotReadyCause) -> None:
         platform = self.platform
         self._read_secrets(resource, owned)
         pods = Workload(resource, len(owned.all_pods), {}, (), {}, ())

@@ -9,7 +9,7 @@ from sim.cluster.inspection.health import HEALTHY, health_of
 from sim.cluster.inspection.pod_status import has_ended, is_ready
 from sim.cluster.resources import JOBS, Object, name_of, namespace_of, uid_of
 from sim.support.object_id import ObjectId
-from sim.verify.cluster.view import CONTROLLERS, View, owner_of
+from sim.verify.cluster.view import CONTROLLERS, WorkloadView, owner_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,7 +21,7 @@ class Owned:
     pods: Mapping[ObjectId, Sequence[Object]]
 
     @classmethod
-    def read(cls, view: View, resource: ObjectId, live: Object) -> Owned:
+    def read(cls, view: WorkloadView, resource: ObjectId, live: Object) -> Owned:
         controllers = owned_among((body for kind in CONTROLLERS.values() for body in view.objects(kind)), live)
         by_name = {(owner.kind, owner.name): owner for owner in (*controllers, resource)}
         pods: dict[ObjectId, list[Object]] = {}

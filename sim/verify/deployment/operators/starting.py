@@ -10,7 +10,7 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.pods import may_lead_to_pods
 from sim.support.object_id import ObjectId
 from sim.verify.context import Verification
-from sim.verify.deployment.applying import Manifests
+from sim.verify.deployment.applying import AdaptedManifests
 from sim.verify.deployment.operators.choice import own_operators
 from sim.verify.deployment.operators.operands import Operands, record_not_operated
 from sim.verify.deployment.operators.preparation import Installed
@@ -21,7 +21,7 @@ class Operators:
     """``own``: by API group, those of the manifests whose images are there."""
 
     context: Verification
-    manifests: Manifests
+    manifests: AdaptedManifests
     installed: Installed
     own: Mapping[str, Sequence[Workload]]
 

@@ -10,7 +10,7 @@ from sim.cluster.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.manifests.discover.model import Workload
 from sim.stacks.effects import Effect
 from sim.support.object_id import ObjectId
-from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone, first_pods, hit_each
+from sim.verify.drills.drill import Attempt, Drill, DrillTarget, Hit, Hits, are_gone, first_pods, hit_each
 from sim.verify.drills.survey import READ_PDBS, Survey
 from sim.verify.events.drill_facts import DrillFacts
 
@@ -18,7 +18,7 @@ _WORKERS_TURN = -2
 """The workers' turn: even before the applications with several pods, against which their downtime would count."""
 
 
-def _select_targets(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
+def _select_targets(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[DrillTarget]:
     """Selects the first pod of each workload that no earlier drill replaces.
 
     The eviction of a workload's only pod was its deletion, and a start can take a minute. A journey's workers go

@@ -9,14 +9,14 @@ from contextlib import ExitStack, contextmanager
 from sim.cluster.inspection.pod_status import has_ended
 from sim.cluster.resources import Object, name_of, uid_of
 from sim.errors import RigError
-from sim.faults.netfilter import Rule, creation_script, deletion_script
+from sim.faults.netfilter import NftablesRule, creation_script, deletion_script
 from sim.manifests.discover.connections.dependencies import is_program, reachable
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import CONTROLLERS
-from sim.verify.drills.drill import Target
+from sim.verify.drills.drill import DrillTarget
 from sim.verify.drills.survey import Survey
 
 REFUSING_TABLE = "sim_away"
@@ -26,7 +26,9 @@ class NoOpenPortError(RigError):
     """Nothing can be taken away: the workload speaks UDP, or step 3 has reported its ports."""
 
 
-def select_in_turns(survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]) -> list[Target]:
+def select_in_turns(
+    survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]
+) -> list[DrillTarget]:
     """Selects all pods of each workload, in the first turn in which it conflicts with no other. Servers come first."""
     edges = {str(application): list(map(str, needed)) for application, needed in survey.needs.items()}
     all_needs = {application: reachable(str(application), edges) for application in survey.needs}
@@ -46,7 +48,9 @@ def select_in_turns(survey: Survey, workloads: Sequence[Workload], _replaced: Co
     targets = []
     for workload in sorted(workloads, key=lambda workload: survey.server_of(workload) is None):
         turn = _join_a_turn(turns, workload, conflict)
-        targets.append(Target(workload, survey.ready_pod_names(workload), turn=turn, clients=lasting_clients(workload)))
+        targets.append(
+            DrillTarget(workload, survey.ready_pod_names(workload), turn=turn, clients=lasting_clients(workload))
+        )
     return targets
 
 
@@ -155,7 +159,7 @@ def _reset_script(ports: Collection[int], exempt: Collection[str]) -> str:
     reject = "reject with tcp reset"
     new = f"ip saddr != {{ {addresses} }} tcp dport {{ {numbers} }} tcp flags & (syn|ack) == syn {reject}"
     used = f"ip daddr != {{ {addresses} }} tcp sport {{ {numbers} }} tcp flags & rst == 0 {reject}"
-    return creation_script(REFUSING_TABLE, [Rule("input", (), new), Rule("output", (), used)])
+    return creation_script(REFUSING_TABLE, [NftablesRule("input", (), new), NftablesRule("output", (), used)])
 
 
 def _gateway_addresses(platform: Deployed, pod: Object) -> set[str]:

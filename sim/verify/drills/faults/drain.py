@@ -22,7 +22,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import why_unschedulable
 from sim.verify.cluster.shared_nodes import NodeUse
 from sim.verify.cluster.view import controller_of
-from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone, primary_pods
+from sim.verify.drills.drill import Attempt, Drill, DrillTarget, Hit, Hits, are_gone, primary_pods
 from sim.verify.drills.survey import READ_PDBS, Survey
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.drill_names import DRAINED, EVICTED
@@ -41,33 +41,37 @@ _NAMES_A_PDB = re.compile(r"disruption ?budget", re.IGNORECASE)
 
 def _select_busiest_node(
     survey: Survey, workloads: Sequence[Workload], _replaced: Collection[ObjectId]
-) -> list[Target]:
+) -> list[DrillTarget]:
     """Selects the node with pods of the most workloads, and among those with the most pods."""
-    on_node: dict[str, list[Target]] = {}
+    on_node: dict[str, list[DrillTarget]] = {}
     for workload in workloads:
         pods = survey.view.ready_pods(workload)
         for node in filter(survey.may_drain, {pod["spec"]["nodeName"] for pod in pods}):
             pod_names = tuple(name_of(pod) for pod in pods if pod["spec"]["nodeName"] == node)
-            on_node.setdefault(node, []).append(Target(workload, pod_names, node=node))
+            on_node.setdefault(node, []).append(DrillTarget(workload, pod_names, node=node))
 
-    def size(targets: Sequence[Target]) -> tuple[int, int]:
+    def size(targets: Sequence[DrillTarget]) -> tuple[int, int]:
         return len(targets), sum(len(target.pods) for target in targets)
 
     candidates = [on_node[node] for node in sorted(on_node)]
     return max(candidates, key=size, default=[])
 
 
-def _select_targets(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
+def _select_targets(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[DrillTarget]:
     """Selects the busiest node, and each primary that an operator has to move, wherever that is by then."""
     operated = [
         workload for workload in workloads if (server := survey.server_of(workload)) and server.fails_over_by_operator
     ]
     others = [workload for workload in workloads if workload not in operated]
-    primaries = [Target(workload, survey.ready_pod_names(workload), only_primary=True, turn=1) for workload in operated]
+    primaries = [
+        DrillTarget(workload, survey.ready_pod_names(workload), only_primary=True, turn=1) for workload in operated
+    ]
     return [*_select_busiest_node(survey, others, replaced), *primaries]
 
 
-def _each_on_its_busiest(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
+def _each_on_its_busiest(
+    survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]
+) -> list[DrillTarget]:
     """Selects each workload's own busiest node: on a cluster of any size, no one node has pods of them all."""
     return [target for workload in workloads for target in _select_busiest_node(survey, [workload], replaced)]
 
@@ -81,7 +85,7 @@ def _drain_each_node(attempt: Attempt) -> Hits:
     """One after the other. There are several only for primaries, or in a further attempt."""
     platform = attempt.platform
     hits: dict[ObjectId, Hit] = {}
-    by_node: dict[str, list[Target]] = {}
+    by_node: dict[str, list[DrillTarget]] = {}
     for target in attempt.targets:
         if node := _node_to_drain(platform, target):
             by_node.setdefault(node, []).append(replace(target, node=node))
@@ -92,7 +96,7 @@ def _drain_each_node(attempt: Attempt) -> Hits:
     return hits
 
 
-def _node_to_drain(platform: Deployed, target: Target) -> str:
+def _node_to_drain(platform: Deployed, target: DrillTarget) -> str:
     """The planned one, unless an earlier attempt has emptied that. The user's nodes are drained only as planned."""
     if target.only_primary:
         return _node_of_primary(platform, target.workload)

@@ -16,9 +16,9 @@ from sim.support.wording import counted, listed
 from sim.verify.checks.survives.attempts import drill_observations
 from sim.verify.checks.survives.data.durability import lost_with_its_pod
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, are_gone
+from sim.verify.drills.drill import Attempt, Drill, DrillTarget, Hit, Hits, are_gone
 from sim.verify.drills.faults.dependency import can_be_scaled_to_zero, has_stopped, scale, select_in_turns, tcp_ports
-from sim.verify.drills.faults.silent_connections import Connection, Silence, close_at_server, connections_to
+from sim.verify.drills.faults.silent_connections import ClientSocket, Silence, close_at_server, connections_to
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.observers.sockets import addresses_of
@@ -41,7 +41,7 @@ def _may_leave_clients_waiting(survey: Survey, workload: Workload) -> bool:
     return server is not None and not server.store.has_heartbeats and has_clients
 
 
-def _select_targets(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
+def _select_targets(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[DrillTarget]:
     return [
         replace(target, keeps_pods=not can_be_scaled_to_zero(survey, target.workload))
         for target in select_in_turns(survey, workloads, replaced)
@@ -72,7 +72,7 @@ def _client_pods(platform: Deployed) -> dict[str, Object]:
     return {pod["status"]["podIP"]: pod for workload in applications for pod in platform.view.ready_pods(workload)}
 
 
-def _open_connections(platform: Deployed, server: Workload) -> set[Connection]:
+def _open_connections(platform: Deployed, server: Workload) -> set[ClientSocket]:
     """Returns the connections from the applications.
 
     Sim's own test writes and the server's replication are not among them.
@@ -82,14 +82,14 @@ def _open_connections(platform: Deployed, server: Workload) -> set[Connection]:
     return {connection for connection in connections if connection.address in clients}
 
 
-def lasting_connections(platform: Deployed, server: Workload) -> set[Connection]:
+def lasting_connections(platform: Deployed, server: Workload) -> set[ClientSocket]:
     """Returns the connections that the applications keep open beyond a single request. Raises SimError."""
     earlier = _open_connections(platform, server)
     platform.recorder.clock.sleep_s(_MIN_CONNECTION_AGE_S if earlier else 0.0)
     return earlier & _open_connections(platform, server)
 
 
-def _silence(attempt: Attempt, server: Workload, connections: set[Connection], number: int) -> str:
+def _silence(attempt: Attempt, server: Workload, connections: set[ClientSocket], number: int) -> str:
     """Keeps the connections silent until their clients have been judged, and returns the evidence. Raises SimError."""
     platform = attempt.platform
     if not connections:
@@ -110,7 +110,7 @@ def _silence(attempt: Attempt, server: Workload, connections: set[Connection], n
     return f"{counted(len(connections), 'open connection')} of {clients} went silent"
 
 
-def _plan_silences(platform: Deployed, server: Workload, connections: set[Connection], table: str) -> list[Silence]:
+def _plan_silences(platform: Deployed, server: Workload, connections: set[ClientSocket], table: str) -> list[Silence]:
     addresses = addresses_of(platform, server)
     silences = []
     for address, pod in _client_pods(platform).items():

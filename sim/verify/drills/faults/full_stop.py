@@ -19,7 +19,7 @@ from sim.support.redaction import without_generated_passwords
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.held_pods import held
-from sim.verify.cluster.not_ready import Cause
+from sim.verify.cluster.not_ready import NotReadyCause
 from sim.verify.cluster.view import controller_of
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, all_pods, are_gone
 from sim.verify.drills.survey import Survey
@@ -107,7 +107,7 @@ class _Start:
 
     platform: Deployed
     workload: Workload
-    deadlock: Cause | None = None
+    deadlock: NotReadyCause | None = None
     _read_s: float = float("-inf")
 
     def is_decided(self) -> bool:
@@ -135,7 +135,7 @@ class _Start:
             unpublished=name if hides_all else "",
         )
 
-    def _deadlock(self) -> Cause | None:
+    def _deadlock(self) -> NotReadyCause | None:
         """The cause, if every unready pod has logged that it waited in vain, and its peers cannot come."""
         platform, workload = self.platform, self.workload
         server = next(iter(platform.servers_in(workload)), None)
@@ -149,7 +149,7 @@ class _Start:
         if not held_back.uncreated and not held_back.unpublished:
             return None
         message = f"{unready[0]} has waited for its peers until it timed out: {log_lines[0][0].strip()}"
-        return Cause(
+        return NotReadyCause(
             reason=DEADLOCK, message=message, seen_at_s=float("inf"), pod=unready[0], container=server.container.name
         )
 

@@ -15,11 +15,11 @@ from sim.manifests.discover.probes import LIVENESS, may_ask_others, probe_number
 from sim.servers.discovered.container import Container
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.drills.drill import Attempt, Hit, Hits, Target
+from sim.verify.drills.drill import Attempt, DrillTarget, Hit, Hits
 from sim.verify.drills.faults.dependency import NoOpenPortError
 from sim.verify.events.drills import Held
 from sim.verify.observers.collateral import CollateralWatch
-from sim.verify.observers.liveness import LivenessWatch, Probe
+from sim.verify.observers.liveness import LivenessProbe, LivenessWatch
 from sim.verify.observers.readiness import ReadinessWatch
 
 _MAX_FAULT_DURATION_S = 120.0
@@ -61,7 +61,12 @@ def hold(
 
 
 def _wait_and_record(
-    attempt: Attempt, held: Sequence[Target], clients: Sequence[Workload], min_duration_s: float, *, tries_paths: bool
+    attempt: Attempt,
+    held: Sequence[DrillTarget],
+    clients: Sequence[Workload],
+    min_duration_s: float,
+    *,
+    tries_paths: bool,
 ) -> None:
     """Lets the fault last, and records for how long."""
     platform, recorder = attempt.platform, attempt.recorder
@@ -106,14 +111,14 @@ def _try_paths(attempt: Attempt, clients: Sequence[Workload], from_s: float) -> 
         CollateralWatch(platform, recorder, routes, from_s, attempt.watch.silence, attempt.check).follow(others)
 
 
-def _probes_of(platform: Deployed, client: Workload, times_to_kill_s: Mapping[str, float]) -> Iterator[Probe]:
+def _probes_of(platform: Deployed, client: Workload, times_to_kill_s: Mapping[str, float]) -> Iterator[LivenessProbe]:
     """Yields its liveness probes that may depend on others, and that act within the longest time allowed."""
     for container in client.containers:
         time_to_kill_s = times_to_kill_s.get(container.name, 0.0)
         fault_s = time_to_kill_s + _MARGIN_S
         if time_to_kill_s and fault_s <= _MAX_FAULT_DURATION_S:
             further_failures = probe_number(container, LIVENESS, "failureThreshold") - 1
-            yield Probe(
+            yield LivenessProbe(
                 client=client.id,
                 container=container.name,
                 pods=[pod for pod in platform.view.pods(client) if is_running(pod)],

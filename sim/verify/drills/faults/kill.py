@@ -12,7 +12,7 @@ from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.model import Workload
 from sim.stacks.effects import Effect
 from sim.support.object_id import ObjectId
-from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, Target, first_pods, first_servers, hit_each
+from sim.verify.drills.drill import Attempt, Drill, DrillTarget, Hit, Hits, first_pods, first_servers, hit_each
 from sim.verify.drills.faults.restarts import have_restarted, status_of
 from sim.verify.drills.survey import READ_PDBS, Survey
 from sim.verify.events.drill_facts import DrillFacts, Reason
@@ -31,7 +31,7 @@ def _suits(survey: Survey, workload: Workload) -> bool:
     return _is_a_store(survey, workload) or workload.id in survey.job_processors
 
 
-def _select_targets(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[Target]:
+def _select_targets(survey: Survey, workloads: Sequence[Workload], replaced: Collection[ObjectId]) -> list[DrillTarget]:
     """Selects the workers first: without their servers they would get no jobs to hold."""
     targets = first_pods(survey, workloads, replaced)
     return [target if _is_a_store(survey, target.workload) else replace(target, turn=-1) for target in targets]

@@ -8,7 +8,7 @@ from contextlib import ExitStack, contextmanager
 from sim.cluster.drilled import DrilledCluster
 from sim.cluster.resources import Object, name_of
 from sim.errors import RigError
-from sim.faults.netfilter import Rule, counted_packets, creation_script, deletion_script, listing_command
+from sim.faults.netfilter import NftablesRule, counted_packets, creation_script, deletion_script, listing_command
 
 _TABLE = "sim_partition"
 _RESET = "meta l4proto tcp counter reject with tcp reset"
@@ -46,10 +46,12 @@ def cut_off(
 
 
 def _script(addresses: tuple[str, ...], *, resets: bool) -> str:
-    rules = [Rule("input", addresses, 'iifname != "lo" counter drop')]  # a reset arrives there, in the peer's name
+    rules = [
+        NftablesRule("input", addresses, 'iifname != "lo" counter drop')
+    ]  # a reset arrives there, in the peer's name
     if resets:
-        rules.append(Rule("output", addresses, _RESET))
-    return creation_script(_TABLE, [*rules, Rule("output", addresses)])
+        rules.append(NftablesRule("output", addresses, _RESET))
+    return creation_script(_TABLE, [*rules, NftablesRule("output", addresses)])
 
 
 def _heal(cluster: DrilledCluster, pod: Object) -> None:

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from sim.cluster.resources import PODS, SERVICES, Object, name_of, namespace_of, uid_of
 from sim.errors import RigError, SimError
-from sim.manifests.discover.clusters import Cluster, Watcher, clusters_of
+from sim.manifests.discover.clusters import ServerCluster, Watcher, clusters_of
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
@@ -65,7 +65,7 @@ def _partition(attempt: Attempt) -> Hits:
 class _Partition:
     platform: Deployed
     recorder: Recorder
-    cluster: Cluster
+    cluster: ServerCluster
     check: Callable[[], None]
 
     def run(self) -> Hit:

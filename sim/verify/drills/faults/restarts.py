@@ -9,7 +9,7 @@ from sim.cluster.resources import Object, uid_of
 from sim.manifests.discover.model import Workload
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.rollout import prompt_kubelet
-from sim.verify.cluster.view import View
+from sim.verify.cluster.view import WorkloadView
 
 _PROMPT_INTERVAL_S = 1.0
 
@@ -19,7 +19,9 @@ def status_of(pod: Object, container: str) -> Object:
     return container_statuses(pod).get(container, {})
 
 
-def have_restarted(view: View, workload: Workload, container: str, pods: Sequence[Object]) -> Callable[[], bool]:
+def have_restarted(
+    view: WorkloadView, workload: Workload, container: str, pods: Sequence[Object]
+) -> Callable[[], bool]:
     """Returns a check of whether the container has since restarted in each of these pods that is left."""
     restarts_before = {uid_of(pod): status_of(pod, container).get("restartCount", 0) for pod in pods}
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 from sim.cluster.resources import Object, name_of
 from sim.errors import RigError
-from sim.faults.netfilter import Rule, counted_packets, creation_script, deletion_script, listing_command
+from sim.faults.netfilter import NftablesRule, counted_packets, creation_script, deletion_script, listing_command
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.drills.faults.dependency import run_in_network
 from sim.verify.observers.sockets import address_and_port
@@ -22,29 +22,29 @@ _CLOSE = ("python3", "-S", "-m", "sim.engine.on_host.closing")
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class Connection:
+class ClientSocket:
     """A connection as its server sees it: by the client's address and port."""
 
     address: str
     port: int
 
 
-def connections_to(platform: Deployed, pods: Iterable[Object], ports: Collection[int]) -> set[Connection]:
+def connections_to(platform: Deployed, pods: Iterable[Object], ports: Collection[int]) -> set[ClientSocket]:
     """The open connections to those ports of a server's pods. Raises RigError."""
     return {connection for pod in pods for connection in _parse(run_in_network(platform, pod, _LIST), ports)}
 
 
-def _parse(listing: str, ports: Collection[int]) -> Iterable[Connection]:
+def _parse(listing: str, ports: Collection[int]) -> Iterable[ClientSocket]:
     """Reads the lines of ``ss``."""
     for line in listing.splitlines():
         with suppress(ValueError):
             _received, _unsent, local, peer = line.split()
             address, port = address_and_port(peer)
             if int(local.rpartition(":")[2]) in ports:
-                yield Connection(address, int(port))
+                yield ClientSocket(address, int(port))
 
 
-def close_at_server(platform: Deployed, pods: Iterable[Object], connections: Collection[Connection]) -> None:
+def close_at_server(platform: Deployed, pods: Iterable[Object], connections: Collection[ClientSocket]) -> None:
     """Closes the server's end, so that it holds no lock for these clients and hands them no job. Raises RigError."""
     peers = _any_of(f"dst {connection.address}:{connection.port}" for connection in sorted(connections))
     for pod in pods:
@@ -70,8 +70,8 @@ class Silence:
         """Drops the connections' packets. Raises RigError."""
         ports = ", ".join(map(str, self.ports))
         rules = [
-            Rule("input", self.addresses, f"tcp dport {{ {ports} }} counter drop"),
-            Rule("output", self.addresses, f"tcp sport {{ {ports} }} drop"),
+            NftablesRule("input", self.addresses, f"tcp dport {{ {ports} }} counter drop"),
+            NftablesRule("output", self.addresses, f"tcp sport {{ {ports} }} drop"),
         ]
         run_in_network(self.platform, self.pod, ("nft", "-f", "-"), creation_script(self.table, rules))
 

@@ -43,7 +43,7 @@ def surge_first(finding: Finding) -> Change:
     if is_rolling and obstacle and obstacle.is_about_data and has_pvc:
         return recreate(finding)
     if obstacle or finding.servers:
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     if not is_rolling:
         raise NoPatchError("If two versions can run side by side, use a RollingUpdate with maxUnavailable: 0.")
     edits = [finding.set((*_STRATEGY, "rollingUpdate", "maxUnavailable"), 0, suits_all=True)]
@@ -78,11 +78,11 @@ def allow_eviction(finding: Finding) -> Change:
     """Sets ``maxUnavailable: 1`` in the one PDB that blocks. Step 1 names that PDB, and the drain its workload."""
     pdbs = list(_pdbs_about(finding))
     if len(pdbs) != 1 or finding.result.facts.problem is Problem.TWO_PDBS:
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     pdb, selected = pdbs[0]
     is_meant = forbids_eviction(mapping(finding.inventory.objects[pdb].get("spec")))
     if is_meant or any(workload.runs_to_completion for workload in selected):
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     edits = [Edit(pdb, Verb.SET, ("spec", "maxUnavailable"), 1)]
     if value_at(finding.inventory.objects[pdb], ("spec", "minAvailable")) is not None:
         edits.append(Edit(pdb, Verb.REMOVE, ("spec", "minAvailable")))
@@ -109,7 +109,7 @@ def aim_budget(finding: Finding) -> Change:
     """Lets a PDB select the workload that was meant."""
     path = ("spec", "selector", "matchLabels")
     if value_at(finding.data, ("spec", "selector", "matchExpressions")):
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     wanted = value_at(finding.data, path) or {}
     edits = finding.turn_into(path, labels_of(meant_workload(finding, wanted), finding, wanted))
     return Change("Let PDBs select their workload's pods", tuple(edits), risk=NO_RISK)
@@ -129,7 +129,7 @@ def aim_spreading(finding: Finding) -> Change:
             labels = labels_of(workload, finding, label_selector.get("matchLabels") or {})
             edits += finding.turn_into((*path, "labelSelector", "matchLabels"), labels)
     if not edits or any("required" in str(edit.path) for edit in edits):  # with too few nodes, pods would stay Pending
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     is_binding = any(
         term.get("whenUnsatisfiable") == "DoNotSchedule" for _, term in _spreading_terms(finding, workload)
     )
@@ -144,7 +144,7 @@ def keep_a_pod(finding: Finding) -> Change:
     if finding.result.aspect not in {DRAINED, EVICTED}:
         return surge_first(finding)
     if not (edits := tuple(_protection(finding))):
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     return Change("Spread pods over nodes, under a PDB", edits, risk=NO_RISK)
 
 

@@ -64,7 +64,7 @@ def own_liveness(finding: Finding) -> Change:
     probed = [container for container in finding.workload.containers if container.spec.get("livenessProbe")]
     candidates = [container for container in probed if container.name == finding.result.aspect] or probed
     if len(candidates) != 1:
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     path = (*candidates[0].path, "livenessProbe")
     timing = {key: value for key, value in value_at(finding.data, path).items() if key not in _ACTIONS}
     edits = finding.turn_into(path, _port_check(finding, candidates[0]) | timing)
@@ -78,14 +78,14 @@ def expand_in_shell(finding: Finding) -> Change:
         edit for server in finding.servers if server.known_image for edit in _probes_in_shell(finding, server.container)
     ]
     if not edits:
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     return Change("Let a shell expand the variables in probes", tuple(edits), risk=NO_RISK)
 
 
 def pause_before_stop(finding: Finding) -> Change:
     container = _main(finding)
     if finding.servers or value_at(container.spec, ("lifecycle", "preStop")):
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     grace_s = value_at(finding.workload.spec, ("terminationGracePeriodSeconds",))
     edits = [
         finding.set(
@@ -116,12 +116,12 @@ def exec_program(finding: Finding) -> Change:
             text = f"{script['head']}exec {script['program']}{script['end']}"
             edit = finding.set((*container.path, key, len(words) - 1), text, suits_all=True)
             return Change("Start the application with exec, so that it gets SIGTERM", (edit,), risk=NO_RISK)
-    raise NoPatchError(finding.result.mend)
+    raise NoPatchError(finding.result.fix)
 
 
 def start_in_parallel(finding: Finding) -> Change:
     if value_at(finding.data, ("spec", "podManagementPolicy")) == "Parallel":
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     cost = "The field is immutable: delete the StatefulSet with --cascade=orphan first, which keeps its pods."
     edit = finding.set(("spec", "podManagementPolicy"), "Parallel")
     risk = "its pods may rely on the order in which they start"
@@ -132,7 +132,7 @@ def retry_job(finding: Finding) -> Change:
     """Raises backoffLimit to Kubernetes' own default, which retries for about ten minutes."""
     limit = value_at(finding.data, ("spec", "backoffLimit"))
     if not isinstance(limit, int) or limit >= _RETRIES:
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     cost = "A Job that fails halfway runs again: if that can damage data, have its script wait for the server instead."
     edit = finding.set(("spec", "backoffLimit"), _RETRIES)
     return Change("Retry Jobs until their server is up", (edit,), cost, risk="the Job may not be safe to repeat")
@@ -142,7 +142,7 @@ def _main(finding: Finding) -> Container:
     """The first container with a port, or else the first; never an init container."""
     running = [container for container in finding.workload.containers if not container.init]
     if not running:
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     return next((container for container in running if container.ports), running[0])
 
 
@@ -157,7 +157,7 @@ def _port_check(finding: Finding, container: Container) -> dict[str, Any]:
     if port := _http_probe_port(container):
         return {"tcpSocket": {"port": port}}
     if len(container.ports) != 1:
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     ((number, name),) = container.ports.items()
     return {"tcpSocket": {"port": name or number}}
 

@@ -42,7 +42,7 @@ def service_port(finding: Finding) -> Change:
         candidates = _candidates_for(port, declared, ports)
         edits.append(finding.set((*path, "targetPort"), _the_one(candidates, target, "targetPort")))
     if not edits or _share_a_value(edits):
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     return Change("Point Services to the port that their pods declare", tuple(edits), risk=NO_RISK)
 
 
@@ -92,7 +92,7 @@ def probe_port(finding: Finding) -> Change:
             if not is_declared and not may_listen:
                 edits.append(finding.set(path, _the_one(container.ports, port, "the probe's port")))
     if not edits:
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     title = "Probe the port that the container declares"
     if finding.start_failure:
         return Change(title, tuple(edits), risk="the port is a guess", also_fixes=(finding.start_failure,))
@@ -138,9 +138,9 @@ def service_selector(finding: Finding) -> Change:
     wanted = value_at(finding.data, _SELECTOR) or {}
     edits = tuple(finding.turn_into(_SELECTOR, labels_of(meant_workload(finding, wanted), finding, wanted)))
     if not finding.result.severity.is_error:  # its pods may come from elsewhere
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     if all(edit.verb is Verb.REMOVE for edit in edits):
-        raise NoPatchError(f"If a controller labels the pods at run time, accept this finding. {finding.result.mend}")
+        raise NoPatchError(f"If a controller labels the pods at run time, accept this finding. {finding.result.fix}")
     return Change("Let Services select their workload's pods", edits, risk=NO_RISK)
 
 
@@ -155,7 +155,7 @@ def select_primary(finding: Finding) -> Change:
             edit = Edit(finding.object_id, Verb.SET, (*_SELECTOR, "statefulset.kubernetes.io/pod-name"), first)
             cost = "Reads through it go to the primary, too."
             return Change("Send writes to the primary alone", (edit,), cost, risk="one pod would get all the load")
-    raise NoPatchError(finding.result.mend)
+    raise NoPatchError(finding.result.fix)
 
 
 def meant_workload(finding: Finding, wanted: Mapping[str, Any]) -> Workload:
@@ -188,7 +188,7 @@ def _service(finding: Finding) -> Service:
     for service in finding.inventory.services:
         if service.id == finding.object_id:
             return service
-    raise NoPatchError(finding.result.mend)
+    raise NoPatchError(finding.result.fix)
 
 
 def _the_one(ports: Mapping[int, str], wrong: object, what: str) -> int | str:

@@ -28,7 +28,7 @@ def sync_writes(finding: Finding) -> Change:
     tuning = finding.server.store.tuning
     unsynced = tuning.unsynced(tuning.configured(finding.server.container)) if tuning else ()
     if unsynced and all(risk.is_default for risk in unsynced):
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     change = corrected(finding, finding.server, Concern.FLUSH, "sync each write before it acknowledges it")
     return replace(change, risk=NO_RISK)
 
@@ -38,7 +38,7 @@ def bound_memory(finding: Finding) -> Change:
     server = finding.server
     size_bytes = int(_MEMORY_SHARE * memory_limit_bytes(server))
     if not size_bytes or (_may_evict(server) and not is_declared_cache(server)):
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     change = corrected(finding, server, Concern.MEMORY, "stay below its memory limit", size_bytes)
     return replace(change, risk=NO_RISK if is_declared_cache(server) else "it may hold more than that today")
 
@@ -58,7 +58,7 @@ def bound_log(finding: Finding) -> Change:
 
 def heal_partitions(finding: Finding) -> Change:
     if finding.workload.replicas < 3:
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     return corrected(finding, finding.server, Concern.PARTITION, "rejoin its cluster after a partition")
 
 
@@ -69,7 +69,7 @@ def reachable_quorum(finding: Finding) -> Change:
     )
     watchers = [watcher for cluster in clusters for watcher in cluster.watchers]
     if len(watchers) != 1 or watchers[0].workload.replicas < 3:
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     watcher = watchers[0]
     majority = watcher.workload.replicas // 2 + 1
     corrections = _corrections(finding, finding.server, Concern.QUORUM, majority)
@@ -87,7 +87,7 @@ def smaller_pool(finding: Finding) -> Change:
         for path, variable in listed_at(finding.data, (*pool.container.path, "env")):
             if size and variable.get("name") == pool.variable and str(variable.get("value")) == str(pool.size):
                 return Change("Fit connection pools to their server", (finding.set((*path, "value"), str(size)),))
-    raise NoPatchError(finding.result.mend)
+    raise NoPatchError(finding.result.fix)
 
 
 def corrected(finding: Finding, server: Server, concern: Concern, purpose: str, amount: int = 0) -> Change:
@@ -106,7 +106,7 @@ def corrected(finding: Finding, server: Server, concern: Concern, purpose: str, 
 def _corrections(finding: Finding, server: Server, concern: Concern, amount: int) -> Sequence[Correction]:
     correct = server.store.corrections.get(concern)
     if not (corrections := correct(server.container, amount) if correct else ()):
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     return corrections
 
 
@@ -129,7 +129,7 @@ def _edits(
         if _rewrite(texts, correction) or _append_to_file(texts, correction):
             continue
         if not (correction.arguments and server):
-            raise NoPatchError(finding.result.mend)
+            raise NoPatchError(finding.result.fix)
         arguments += correction.arguments
     edits = [
         Edit(object_id, Verb.SET, path, text)

@@ -10,7 +10,7 @@ from sim.manifests.discover.model import Server
 from sim.manifests.discover.scaling import is_declared_cache
 from sim.servers.discovered.container import FieldPath, Mount, parse_image
 from sim.servers.discovered.corrections import Concern
-from sim.servers.discovered.store import Pod
+from sim.servers.discovered.store import ServerPod
 from sim.verify.fixes.change import OWN_NAME, Change, Edit, Finding, NoPatchError, Verb, listed_at, value_at
 from sim.verify.fixes.rules.settings import corrected
 
@@ -41,14 +41,14 @@ def keep_data(finding: Finding) -> Change:
     title = server.store.title
     use = finding.result.facts.use
     if is_declared_cache(server) or use is Use.CACHE:
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     if server.durability.is_cache and use is not Use.JOB_QUEUE:
-        raise NoPatchError(f"If {title} is only a cache, accept this finding. {finding.result.mend}")
+        raise NoPatchError(f"If {title} is only a cache, accept this finding. {finding.result.fix}")
     if finding.is_throwaway:
-        raise NoPatchError(f"If this environment may lose its data, accept this finding. {finding.result.mend}")
+        raise NoPatchError(f"If this environment may lose its data, accept this finding. {finding.result.fix}")
     if server.store.ledger is None or (server.store.image and server.store.image.cannot_run(server.container)):
         raise NoPatchError(
-            f"{finding.result.mend} Do the same for any server that holds a part of its state, such as ZooKeeper."
+            f"{finding.result.fix} Do the same for any server that holds a part of its state, such as ZooKeeper."
             f" There is no patch, because sim cannot write to {title} to prove one."
         )
     if server.has_no_persistent_volume:
@@ -65,7 +65,7 @@ def _put_on_pvc(finding: Finding, server: Server) -> Change:
     if server.data_path_is_guess:
         raise NoPatchError(f"Mount a PVC at its data directory. sim is not sure that this is {server.data_path}.")
     if _would_hide_a_pvc(server):
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     misplaced = server.misplaced_volume
     edits = list(_move_mount(finding, server, misplaced) if misplaced else _add_pvc(finding, server))
     edits += _move_below_mount(finding, server)
@@ -92,7 +92,7 @@ def _keep_host_name(finding: Finding, server: Server) -> Change:
     lost = server.durability.lost_with_pod
     edits = tuple(_host_name(finding, server))
     if not (edits and lost and lost.is_certain) or server.workload.replicas > 1:
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     risk = "the server leaves the data that it has now behind"
     return Change(f"Give {server.store.title} a fixed hostname", edits, _RENAMED, risk=risk, loses_data=True)
 
@@ -150,7 +150,7 @@ def _move_below_mount(finding: Finding, server: Server) -> Iterator[Edit]:
             yield finding.set((*path, "value"), directory)
             return
     if name in server.container.variables or server.container.is_bitnami:
-        raise NoPatchError(finding.result.mend)
+        raise NoPatchError(finding.result.fix)
     yield Edit(finding.object_id, Verb.APPEND, variables_path, [{"name": name, "value": directory}])
 
 
@@ -244,7 +244,7 @@ def _fs_group(finding: Finding, server: Server) -> Iterator[Edit]:
 def _host_name(finding: Finding, server: Server) -> Iterator[Edit]:
     """Sets a fixed hostname in a Deployment whose server keeps its data under that name."""
     pod, container = server.workload, server.container
-    with_fixed_name = server.store.durability(container, Pod(has_volume=True, keeps_hostname=True))
-    without = server.store.durability(container, Pod(has_volume=True, keeps_hostname=False))
+    with_fixed_name = server.store.durability(container, ServerPod(has_volume=True, keeps_hostname=True))
+    without = server.store.durability(container, ServerPod(has_volume=True, keeps_hostname=False))
     if with_fixed_name != without and finding.object_id.kind == "Deployment" and not pod.spec.get("hostname"):
         yield finding.set((*pod.path, "hostname"), OWN_NAME)

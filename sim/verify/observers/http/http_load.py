@@ -27,7 +27,7 @@ from sim.support.pipes import child_environment
 from sim.support.settings.objectives import Objective
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.cluster.view import Backend
+from sim.verify.cluster.view import ServiceBackend
 from sim.verify.events.load import HttpLoad, LoadFigures
 from sim.verify.observers.attempts import load_until_decided
 from sim.verify.observers.http.locust_pods import USERS, load_from_pods, locust_figures
@@ -45,7 +45,7 @@ _URL_EXAMPLE = "--url http://SERVICE[.NAMESPACE][:PORT]/PATH"
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class UrlTarget:
     """Where a URL leads. ``host`` is the URL's, and ``path`` has its query."""
 
     service: Service
@@ -54,7 +54,7 @@ class Target:
     path: str
 
 
-def target_of(url: str, inventory: Inventory) -> Target:
+def target_of(url: str, inventory: Inventory) -> UrlTarget:
     """The port of a Service of the manifests that the URL names. Raises BadInput otherwise: load goes nowhere else."""
     try:
         parts = urlsplit(url)
@@ -66,7 +66,7 @@ def target_of(url: str, inventory: Inventory) -> Target:
         raise BadInput("--url must begin with http://, and have no user.", next_step=_URL_EXAMPLE)
     service = _service_named(host, inventory)
     path = f"{parts.path}?{parts.query}" if parts.query else parts.path
-    return Target(service=service, port=_tcp_port(service, port_number), host=parts.netloc, path=path)
+    return UrlTarget(service=service, port=_tcp_port(service, port_number), host=parts.netloc, path=path)
 
 
 def _service_named(host: str, inventory: Inventory) -> Service:
@@ -137,7 +137,7 @@ def _has_stand_in(platform: Deployed, service: Service) -> bool:
     return any(platform.has_stand_in(workload) for workload in service.workloads if workload.id in platform.provided)
 
 
-def _origin_in_cluster(platform: Deployed, target: Target, backend: Backend) -> str:
+def _origin_in_cluster(platform: Deployed, target: UrlTarget, backend: ServiceBackend) -> str:
     """The URL at which a pod reaches the Service, or ``backend`` if the Service has no address."""
     address = platform.view.address_of(target.service) or backend.address
     port = backend.port if address == backend.address else target.port.number
@@ -145,7 +145,7 @@ def _origin_in_cluster(platform: Deployed, target: Target, backend: Backend) -> 
 
 
 def _load_at_fixed_rate(
-    recorder: Recorder, target: Target, endpoints: Sequence[Endpoint], seed: int, rate_per_s: float
+    recorder: Recorder, target: UrlTarget, endpoints: Sequence[Endpoint], seed: int, rate_per_s: float
 ) -> LoadFigures:
     workers = [partial(_get, target, endpoints)] * _CONNECTIONS
     load = DirectLoad(workers, recorder.clock, random.Random(seed))  # noqa: S311 - reproducible, not secret
@@ -169,7 +169,7 @@ def steady_figures(load: DirectLoad, rate_per_s: float) -> LoadFigures:
     )
 
 
-def _get(target: Target, endpoints: Sequence[Endpoint], number: int) -> str:
+def _get(target: UrlTarget, endpoints: Sequence[Endpoint], number: int) -> str:
     url = f"http://{endpoints[number % len(endpoints)]}{target.path}"
     status = http_request("GET", url, headers={"Host": target.host}, timeout_s=_REQUEST_TIMEOUT_S).status
     if status >= HTTPStatus.BAD_REQUEST:

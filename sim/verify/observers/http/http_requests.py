@@ -13,7 +13,7 @@ from http import HTTPStatus
 from itertools import groupby
 from typing import TypedDict
 
-from sim.cluster.probing.http_clients import HttpAnswer, HttpClient, all_answers, answers_of
+from sim.cluster.probing.http_clients import HttpClient, RequestOutcome, all_answers, answers_of
 from sim.cluster.resources import Object, name_of, uid_of
 from sim.errors import SimError
 from sim.history import Outcome
@@ -22,10 +22,10 @@ from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder, outcome_of
-from sim.verify.events.clients import FirstAnswer, Request, RouteTried
+from sim.verify.events.clients import FirstAnswer, RouteTried, ServiceRequest
 from sim.verify.events.common import TURNED_AWAY
 from sim.verify.observers.availability import open_ports
-from sim.verify.observers.http.request_paths import Route, routes_of
+from sim.verify.observers.http.request_paths import ServicePath, routes_of
 from sim.verify.options import LiveOptions
 
 _REQUEST_INTERVAL_S = 0.5
@@ -43,14 +43,14 @@ _THREAD_JOIN_TIMEOUT_S = 10.0
 _PAUSE_POLL_S = 0.1
 
 
-def outcome_of_answer(answer: HttpAnswer) -> Outcome:
+def outcome_of_answer(answer: RequestOutcome) -> Outcome:
     if answer.status in TURNED_AWAY:
         return Outcome.INDETERMINATE
     return outcome_of(not answer.failure and answer.status < HTTPStatus.BAD_REQUEST)
 
 
 class AnswerFields(TypedDict):
-    """The fields of the history's ``HttpAnswer``, for the constructors of the types that extend it."""
+    """The fields of the history's ``RequestOutcome``, for the constructors of the types that extend it."""
 
     port: int
     path: str
@@ -60,7 +60,7 @@ class AnswerFields(TypedDict):
     latency_s: float
 
 
-def answer_fields(route: Route, answer: HttpAnswer) -> AnswerFields:
+def answer_fields(route: ServicePath, answer: RequestOutcome) -> AnswerFields:
     return AnswerFields(
         port=route.port.number,
         path=route.path,
@@ -75,8 +75,8 @@ def answer_fields(route: Route, answer: HttpAnswer) -> AnswerFields:
 class Routes:
     """The routes that answered well before the drills. ``queueing``: their program serves few requests at a time."""
 
-    all: Sequence[Route] = ()
-    queueing: Collection[Route] = ()
+    all: Sequence[ServicePath] = ()
+    queueing: Collection[ServicePath] = ()
     share: float = 1.0
     """Of the limits on sim's clients and requests. Drill groups divide them by their number of ports."""
 
@@ -90,7 +90,7 @@ def find_routes(platform: Deployed, recorder: Recorder, options: LiveOptions) ->
     return usable_routes(platform, recorder, first_answers(platform, reachable_routes(platform, options)))
 
 
-def usable_routes(platform: Deployed, recorder: Recorder, answers: dict[Route, HttpAnswer]) -> Routes:
+def usable_routes(platform: Deployed, recorder: Recorder, answers: dict[ServicePath, RequestOutcome]) -> Routes:
     """Records each route's answer, and returns those that the drills can request."""
     for route, answer in answers.items():
         is_good = outcome_of_answer(answer) is Outcome.OK
@@ -102,7 +102,7 @@ def usable_routes(platform: Deployed, recorder: Recorder, answers: dict[Route, H
     return Routes(all=good, queueing=queueing)
 
 
-def reachable_routes(platform: Deployed, options: LiveOptions) -> list[Route]:
+def reachable_routes(platform: Deployed, options: LiveOptions) -> list[ServicePath]:
     """The routes whose port is open, has a cluster IP, and leads to no stand-in."""
     answered = open_ports(platform)
     return [
@@ -114,17 +114,17 @@ def reachable_routes(platform: Deployed, options: LiveOptions) -> list[Route]:
     ]
 
 
-def first_answers(platform: Deployed, routes: Sequence[Route]) -> dict[Route, HttpAnswer]:
+def first_answers(platform: Deployed, routes: Sequence[ServicePath]) -> dict[ServicePath, RequestOutcome]:
     """The answer of each route, which is asked again for a while after a refusal, a server error or a timeout.
 
     kube-proxy follows a Ready pod with a delay, to the program and from there to its servers. And a program that
     is Ready before it has warmed up has the very defect that the drills look for.
     """
-    latest: dict[Route, HttpAnswer] = {}
+    latest: dict[ServicePath, RequestOutcome] = {}
     clock, patience = platform.recorder.clock, platform.patience()
     began_s = clock.now_s()
 
-    def unsettled() -> list[Route]:
+    def unsettled() -> list[ServicePath]:
         waited_s = clock.now_s() - began_s
         return [route for route in routes if route not in latest or waited_s < _retry_for_s(latest[route]) * patience]
 
@@ -143,7 +143,7 @@ def first_answers(platform: Deployed, routes: Sequence[Route]) -> dict[Route, Ht
     return {route: latest[route] for route in routes}
 
 
-def _retry_for_s(answer: HttpAnswer) -> float:
+def _retry_for_s(answer: RequestOutcome) -> float:
     if answer.failure == "timeout":
         return _WARM_UP_TIMEOUT_S
     if answer.failure == "refused" or answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
@@ -165,12 +165,14 @@ def await_routing(platform: Deployed, routes: Routes) -> None:
     poll(are_routed, platform.recorder.clock, deadline_s=_ROUTING_TIMEOUT_S, poll_s=_REQUEST_INTERVAL_S)
 
 
-def leads_to_a_stand_in(platform: Deployed, route: Route, workload: Workload) -> bool:
+def leads_to_a_stand_in(platform: Deployed, route: ServicePath, workload: Workload) -> bool:
     listening = (container for container in workload.containers if route.port.target_in(workload) in container.ports)
     return any(platform.provided[workload.id][container.name] is None for container in listening)
 
 
-def _queues_requests(platform: Deployed, routes: Sequence[Route], alone: dict[Route, HttpAnswer]) -> bool:
+def _queues_requests(
+    platform: Deployed, routes: Sequence[ServicePath], alone: dict[ServicePath, RequestOutcome]
+) -> bool:
     """Whether the program behind one port answers much more slowly when several clients ask at once.
 
     More clients would then only make its probes wait in the same queue, until the kubelet restarts it.
@@ -184,7 +186,7 @@ def _queues_requests(platform: Deployed, routes: Sequence[Route], alone: dict[Ro
     )
 
 
-def ask(platform: Deployed, clients: Sequence[HttpClient]) -> list[HttpAnswer]:
+def ask(platform: Deployed, clients: Sequence[HttpClient]) -> list[RequestOutcome]:
     platform.cluster.raise_if_stopped()
     return all_answers(platform.relay, _behind_ingress(clients, platform), platform.recorder.clock)
 
@@ -194,29 +196,29 @@ def _behind_ingress(clients: Sequence[HttpClient], platform: Deployed) -> list[H
     return [replace(client, https_hosts=hosts) for client in clients]
 
 
-def _by_port(routes: Sequence[Route]) -> list[list[Route]]:
+def _by_port(routes: Sequence[ServicePath]) -> list[list[ServicePath]]:
     return [list(group) for _, group in groupby(routes, key=lambda route: (route.service.id, route.port))]
 
 
-def _client(platform: Deployed, routes: Sequence[Route]) -> HttpClient:
+def _client(platform: Deployed, routes: Sequence[ServicePath]) -> HttpClient:
     address = platform.view.address_of(routes[0].service)
     return HttpClient(address, routes[0].port.number, [route.request for route in routes], len(routes))
 
 
-def ask_services(platform: Deployed, routes: Sequence[Route]) -> list[tuple[Route, HttpAnswer]]:
+def ask_services(platform: Deployed, routes: Sequence[ServicePath]) -> list[tuple[ServicePath, RequestOutcome]]:
     """Requests each route once, on a new connection to its Service. Raises RigError."""
     answers = ask(platform, [_client(platform, [route]) for route in routes])
     return [(routes[answer.client], answer) for answer in sorted(answers, key=lambda answer: answer.client)]
 
 
 def ask_pods(
-    platform: Deployed, pods: Sequence[tuple[Workload, Object]], routes: Sequence[Route]
-) -> list[tuple[Workload, Object, Route, HttpAnswer]]:
+    platform: Deployed, pods: Sequence[tuple[Workload, Object]], routes: Sequence[ServicePath]
+) -> list[tuple[Workload, Object, ServicePath, RequestOutcome]]:
     """Requests each path of each pod once. Raises RigError.
 
     The requests bypass the Service, which would hide one broken pod among several.
     """
-    asked: list[tuple[Workload, Object, list[Route]]] = []
+    asked: list[tuple[Workload, Object, list[ServicePath]]] = []
     clients = []
     for workload, pod in pods:
         for group in _by_port([route for route in routes if route.leads_to(workload)]):
@@ -234,9 +236,9 @@ def ask_pods(
 class Requests:
     """How often each route was answered so far, and how often well."""
 
-    routes: Sequence[Route]
-    answered: Counter[Route] = field(default_factory=Counter)
-    good: Counter[Route] = field(default_factory=Counter)
+    routes: Sequence[ServicePath]
+    answered: Counter[ServicePath] = field(default_factory=Counter)
+    good: Counter[ServicePath] = field(default_factory=Counter)
     failed_s: float = -math.inf
     """When the latest failure ended."""
     is_paused: bool = False
@@ -252,7 +254,7 @@ class Requests:
     def has_baseline(self) -> bool:
         return all(self.answered[route] >= _MIN_BASELINE_ANSWERS for route in self.routes)
 
-    def working(self) -> list[Route]:
+    def working(self) -> list[ServicePath]:
         return [route for route in self.routes if 0 < self.answered[route] == self.good[route]]
 
 
@@ -276,7 +278,7 @@ def requesting(
             _, client_routes = plan[answer.client]
             route = client_routes[answer.request]
             outcome = outcome_of_answer(answer)
-            request = Request(
+            request = ServiceRequest(
                 target=str(route.service.id),
                 outcome=outcome,
                 kept_alive=answer.kept_alive,
@@ -297,7 +299,9 @@ def requesting(
         yield requests
 
 
-def _plan(platform: Deployed, routes: Routes, replaced: Collection[Workload]) -> list[tuple[HttpClient, list[Route]]]:
+def _plan(
+    platform: Deployed, routes: Routes, replaced: Collection[Workload]
+) -> list[tuple[HttpClient, list[ServicePath]]]:
     """The clients of a drill, each with its routes. Their requests are spread evenly over time."""
     groups = _by_port(routes.all)
     wanted = [(group, False) for group in groups] + [(group[::-1], True) for group in groups]
@@ -312,8 +316,8 @@ def _plan(platform: Deployed, routes: Routes, replaced: Collection[Workload]) ->
 
 
 def _extra_clients(
-    groups: Sequence[list[Route]], queueing: Collection[Route], replaced: Collection[Workload]
-) -> list[tuple[list[Route], bool]]:
+    groups: Sequence[list[ServicePath]], queueing: Collection[ServicePath], replaced: Collection[Workload]
+) -> list[tuple[list[ServicePath], bool]]:
     """The further clients of the ``replaced`` workloads' ports: their routes, and whether they keep a connection."""
     affected = [group for group in groups if group[0] not in queueing and any(map(group[0].leads_to, replaced))]
     clients = []
@@ -327,7 +331,7 @@ def _extra_clients(
 
 @contextmanager
 def greeting_new_pods(
-    platform: Deployed, recorder: Recorder, routes: Sequence[Route], workloads: Sequence[Workload]
+    platform: Deployed, recorder: Recorder, routes: Sequence[ServicePath], workloads: Sequence[Workload]
 ) -> Iterator[None]:
     """Asks each new pod as soon as it is Ready. A failure through the Service does not say which pod it came from."""
     routed = [workload for workload in workloads if any(route.leads_to(workload) for route in routes)]
@@ -352,7 +356,7 @@ def _new_ready_pods(
 
 
 def _record_first_answers(
-    platform: Deployed, recorder: Recorder, pods: Sequence[tuple[Workload, Object]], routes: Sequence[Route]
+    platform: Deployed, recorder: Recorder, pods: Sequence[tuple[Workload, Object]], routes: Sequence[ServicePath]
 ) -> None:
     for workload, pod, route, answer in ask_pods(platform, pods, routes):
         first = FirstAnswer(

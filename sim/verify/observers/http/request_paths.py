@@ -14,7 +14,7 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.read.values import entries
-from sim.verify.observers.http.http_load import Target, target_of
+from sim.verify.observers.http.http_load import UrlTarget, target_of
 from sim.verify.options import LiveOptions
 
 _MAX_PATHS = 8
@@ -23,7 +23,7 @@ _HOST = re.compile(r"[\w.:-]+", re.ASCII)
 
 
 @dataclass(frozen=True, slots=True)
-class Route:
+class ServicePath:
     """One path of one port of a Service.
 
     ``target`` has the query. ``probe``: a probe asks it, so a pod may fail it on purpose while it stops.
@@ -67,17 +67,17 @@ def unusable_urls(inventory: Inventory, options: LiveOptions) -> Iterator[tuple[
             yield url, error.what.replace("--url", "It")
 
 
-def declared_routes(inventory: Inventory, options: LiveOptions) -> list[tuple[Route, IngressRoute | None]]:
+def declared_routes(inventory: Inventory, options: LiveOptions) -> list[tuple[ServicePath, IngressRoute | None]]:
     """Lists the project's URLs, and then the Ingresses' routes, each with its rule. None in the user's cluster."""
     if not options.capabilities.may_change_workloads:
         return []
-    declared: list[tuple[Route, IngressRoute | None]] = []
+    declared: list[tuple[ServicePath, IngressRoute | None]] = []
     for url in _url_targets(inventory, replace(options, url="")):
-        route = Route(url.service, url.port, url.host, _quoted(url.path), probe=False, is_named=True)
+        route = ServicePath(url.service, url.port, url.host, _quoted(url.path), probe=False, is_named=True)
         declared.append((route, None))
     for rule in ingress_routes(inventory):
         host = rule.host or host_in_cluster(rule.service)
-        declared.append((Route(rule.service, rule.port, host, _quoted(rule.path), probe=False), rule))
+        declared.append((ServicePath(rule.service, rule.port, host, _quoted(rule.path), probe=False), rule))
     return declared
 
 
@@ -85,7 +85,7 @@ def host_in_cluster(service: Service) -> str:
     return f"{service.id.name}.{service.id.created_in}"
 
 
-def routes_of(inventory: Inventory, programs: Collection[Workload], options: LiveOptions) -> list[Route]:
+def routes_of(inventory: Inventory, programs: Collection[Workload], options: LiveOptions) -> list[ServicePath]:
     """The routes to request of the Services that lead only to ``programs``.
 
     In the user's cluster only what the kubelet requests anyway, and ``--url``: any other GET may have an effect.
@@ -93,7 +93,7 @@ def routes_of(inventory: Inventory, programs: Collection[Workload], options: Liv
     program_ids = {program.id for program in programs}
     targets = _url_targets(inventory, options)
     rules = ingress_routes(inventory)
-    routes: list[Route] = []
+    routes: list[ServicePath] = []
     for service in inventory.services:
         if service.selects_one_pod or service.headless or not service.workloads:
             continue
@@ -105,7 +105,7 @@ def routes_of(inventory: Inventory, programs: Collection[Workload], options: Liv
     return routes
 
 
-def _url_targets(inventory: Inventory, options: LiveOptions) -> list[Target]:
+def _url_targets(inventory: Inventory, options: LiveOptions) -> list[UrlTarget]:
     """Where ``--url`` and the project's URLs lead, without those that lead nowhere."""
     targets = []
     for url in (options.url, *_project_urls(options)):
@@ -116,8 +116,12 @@ def _url_targets(inventory: Inventory, options: LiveOptions) -> list[Target]:
 
 
 def _routes_of_port(
-    rules: Sequence[IngressRoute], service: Service, port: ServicePort, targets: Sequence[Target], options: LiveOptions
-) -> list[Route]:
+    rules: Sequence[IngressRoute],
+    service: Service,
+    port: ServicePort,
+    targets: Sequence[UrlTarget],
+    options: LiveOptions,
+) -> list[ServicePath]:
     named = [
         (target.host, target.path or "/")
         for target in targets
@@ -139,18 +143,18 @@ def _quoted(path: str) -> str:
 
 def _distinct_routes(
     service: Service, port: ServicePort, wanted: Sequence[tuple[str, str]], probed: Collection[str]
-) -> list[Route]:
+) -> list[ServicePath]:
     """One route for each distinct path among the ``wanted`` hosts and paths, with those of probes last.
 
     A program may answer only under its public name, so that is the Host of a request that has none.
     """
     usable = [(host if _HOST.fullmatch(host) else "", path) for host, path in wanted]
     default_host = next((host for host, _ in usable if host), host_in_cluster(service))
-    by_target: dict[str, Route] = {}
+    by_target: dict[str, ServicePath] = {}
     for host, path in usable:
         target = _quoted(path)
         by_target.setdefault(
-            target, Route(service, port, host=host or default_host, target=target, probe=path in probed)
+            target, ServicePath(service, port, host=host or default_host, target=target, probe=path in probed)
         )
     kept = sorted(by_target.values(), key=lambda route: route.target != "/")[:_MAX_PATHS]
     return sorted(kept, key=lambda route: route.probe)

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from urllib.parse import unquote
 
-from sim.cluster.probing.http_clients import HttpAnswer, HttpClient
+from sim.cluster.probing.http_clients import HttpClient, RequestOutcome
 from sim.cluster.resources import name_of
 from sim.errors import BadInput
 from sim.history import Outcome
@@ -19,11 +19,11 @@ from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.common import RATE_LIMITS
-from sim.verify.events.routes import Reply, RouteChecked, Source
+from sim.verify.events.routes import Reply, RouteChecked, RouteSource
 from sim.verify.observers.availability import open_ports
 from sim.verify.observers.http.dead_ends import dead_end_of
 from sim.verify.observers.http.http_requests import answer_fields, ask, leads_to_a_stand_in
-from sim.verify.observers.http.request_paths import Route, declared_routes, host_in_cluster, unusable_urls
+from sim.verify.observers.http.request_paths import ServicePath, declared_routes, host_in_cluster, unusable_urls
 from sim.verify.observers.journeys.confidential import CONFIDENTIAL_NAME
 from sim.verify.observers.journeys.path import destination_of
 from sim.verify.options import LiveOptions
@@ -41,11 +41,11 @@ _SERVICE = ""
 class _Trial:
     """``answers``: the latest of the Service and of each pod, by its name. ``other_hosts``: by the Host header."""
 
-    route: Route
-    source: Source
+    route: ServicePath
+    source: RouteSource
     rule: IngressRoute | None = None
-    answers: dict[str, HttpAnswer] = field(default_factory=dict)
-    other_hosts: dict[str, HttpAnswer] = field(default_factory=dict)
+    answers: dict[str, RequestOutcome] = field(default_factory=dict)
+    other_hosts: dict[str, RequestOutcome] = field(default_factory=dict)
     accepted_host: str = ""
     """The public host, if its own is rejected and that is not."""
 
@@ -60,25 +60,25 @@ class _Trial:
     @property
     def may_be_warming_up(self) -> bool:
         statuses = {answer.status for answer in self.answers.values()} - {HTTPStatus.NOT_IMPLEMENTED}
-        is_missing = self.source is Source.URL and HTTPStatus.NOT_FOUND in statuses
+        is_missing = self.source is RouteSource.URL and HTTPStatus.NOT_FOUND in statuses
         return is_missing or any(not status or status >= HTTPStatus.INTERNAL_SERVER_ERROR for status in statuses)
 
 
-def _is_good(answer: HttpAnswer) -> bool:
+def _is_good(answer: RequestOutcome) -> bool:
     return 0 < answer.status < HTTPStatus.BAD_REQUEST
 
 
-def _is_client_error(answer: HttpAnswer) -> bool:
+def _is_client_error(answer: RequestOutcome) -> bool:
     return HTTPStatus.BAD_REQUEST <= answer.status < HTTPStatus.INTERNAL_SERVER_ERROR
 
 
-def _port_of(route: Route) -> tuple[str, int]:
+def _port_of(route: ServicePath) -> tuple[str, int]:
     return str(route.service.id), route.port.number
 
 
 def check_routes(
-    platform: Deployed, recorder: Recorder, options: LiveOptions, first: dict[Route, HttpAnswer]
-) -> dict[Route, HttpAnswer]:
+    platform: Deployed, recorder: Recorder, options: LiveOptions, first: dict[ServicePath, RequestOutcome]
+) -> dict[ServicePath, RequestOutcome]:
     """Records how the declared routes answer, and those of the drills, which have had their ``first`` answers.
 
     Returns the latter with their latest answers, under the host that works. In the user's cluster it sends nothing.
@@ -87,7 +87,7 @@ def check_routes(
     for event in _urls_to_nowhere(platform, options):
         recorder.record(event)
     for route, rule in declared_routes(platform.inventory, options):
-        trial = _Trial(route, Source.INGRESS if rule else Source.URL, rule)
+        trial = _Trial(route, RouteSource.INGRESS if rule else RouteSource.URL, rule)
         if obstacle := checks.obstacle(trial):
             skipped = replace(checks.describe(trial), outcome=Outcome.INDETERMINATE)
             recorder.record(replace(skipped, message=obstacle.message, not_checked=obstacle.reason))
@@ -96,7 +96,7 @@ def check_routes(
     http_ports = {_port_of(route) for route, answer in first.items() if answer.status}
     for route, answer in first.items():
         if _port_of(route) in http_ports and not checks.trial_of(route):
-            checks.trials.append(_Trial(route, Source.GUESS, answers={_SERVICE: answer}))
+            checks.trials.append(_Trial(route, RouteSource.GUESS, answers={_SERVICE: answer}))
     if platform.cluster.capabilities.may_change_workloads:
         checks.experiment()
     for trial in checks.trials:
@@ -115,7 +115,9 @@ def secrets_in_urls(options: LiveOptions) -> Iterator[str]:
 def _urls_to_nowhere(platform: Deployed, options: LiveOptions) -> Iterator[RouteChecked]:
     for url, why in unusable_urls(platform.inventory, options):
         name = url.partition("?")[0].split("://")[-1].rpartition("@")[2]
-        event = RouteChecked(target=f"URL {name}", outcome=Outcome.FAILED, source=Source.URL, name=name, message=why)
+        event = RouteChecked(
+            target=f"URL {name}", outcome=Outcome.FAILED, source=RouteSource.URL, name=name, message=why
+        )
         if dead_end := dead_end_of(url, platform.inventory):
             event = replace(event, target=str(dead_end.subject), message=dead_end.why, fix=dead_end.fix)
         yield event
@@ -151,11 +153,11 @@ class _Checks:
             return _Obstacle(trial.rule.obstacle, NotChecked.PROTOCOL)
         return None
 
-    def trial_of(self, route: Route) -> _Trial | None:
+    def trial_of(self, route: ServicePath) -> _Trial | None:
         wanted = _port_of(route), route.request
         return next((trial for trial in self.trials if (_port_of(trial.route), trial.route.request) == wanted), None)
 
-    def latest(self, route: Route, first: HttpAnswer) -> tuple[Route, HttpAnswer]:
+    def latest(self, route: ServicePath, first: RequestOutcome) -> tuple[ServicePath, RequestOutcome]:
         trial = self.trial_of(route)
         if trial is None or first.failure == "timeout":  # it is too slow for the drills
             return route, first
@@ -183,7 +185,7 @@ class _Checks:
             ):
                 self._try_other_hosts(trial)
 
-    def _destinations(self, route: Route) -> dict[str, tuple[str, int]]:
+    def _destinations(self, route: ServicePath) -> dict[str, tuple[str, int]]:
         view = self.platform.view
         destinations = {}
         if address := view.address_of(route.service):
@@ -217,7 +219,7 @@ class _Checks:
         """Visitors send the public host, so a URL or a guess that works under it works."""
         route = trial.route
         public = public_hosts(self.platform.inventory, route.service.workloads[0])[:3]
-        internal = [] if trial.source is Source.GUESS else [host_in_cluster(route.service), "localhost"]
+        internal = [] if trial.source is RouteSource.GUESS else [host_in_cluster(route.service), "localhost"]
         hosts = [host for host in (*public, *internal) if host != route.host]
         destination = next(iter(self._destinations(route).values()), None)
         if not hosts or destination is None:
@@ -242,10 +244,10 @@ class _Checks:
         workload, log = self._suspect(trial)
         of_port = [other for other in self.trials if _port_of(other.route) == _port_of(route)]
 
-        def reply(answer: HttpAnswer, host: str, pod: str = _SERVICE) -> Reply:
+        def reply(answer: RequestOutcome, host: str, pod: str = _SERVICE) -> Reply:
             return Reply(**answer_fields(route, answer), host=host, pod=pod)
 
-        names = {Source.URL: route.host, Source.GUESS: f"{route.service.id.name}:{route.port.number}"}
+        names = {RouteSource.URL: route.host, RouteSource.GUESS: f"{route.service.id.name}:{route.port.number}"}
         return RouteChecked(
             target=str((workload or route.service).id),
             outcome=Outcome.OK,
@@ -274,7 +276,7 @@ class _Checks:
                     return workload, self.platform.log_with_error(workload, [pod])
         return next(iter(workloads), None), ""
 
-    def _known_paths(self, route: Route, of_port: Sequence[_Trial]) -> Iterator[str]:
+    def _known_paths(self, route: ServicePath, of_port: Sequence[_Trial]) -> Iterator[str]:
         for other in of_port:
             if (
                 any(answer.status not in {0, HTTPStatus.NOT_FOUND} for answer in other.answers.values())

@@ -17,10 +17,10 @@ from sim.support.redaction import GATE
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.clients import RouteTried
-from sim.verify.events.journey_drafts import Draft, DraftRequest, JourneyDrafted
+from sim.verify.events.journey_drafts import DraftRequest, JourneyDraft, JourneyDrafted
 from sim.verify.observers.http.http_requests import reachable_routes
-from sim.verify.observers.http.request_paths import Route
-from sim.verify.observers.journey_drafts.site import Site
+from sim.verify.observers.http.request_paths import ServicePath
+from sim.verify.observers.journey_drafts.site import CrawledSite
 from sim.verify.options import LiveOptions
 from sim.verify.report.journey_drafts import DRAFTS_FILE
 
@@ -56,7 +56,7 @@ def draft_journeys(
 
 def _http_ports(
     platform: Deployed, recorder: Recorder, options: LiveOptions, needs: Mapping[ObjectId, Collection[ObjectId]]
-) -> Iterator[Route]:
+) -> Iterator[ServicePath]:
     """A route of each port that has answered in HTTP. The programs that no other calls come first: users do."""
     tried = RouteTried.all_in(recorder.observations(recorder.part))
     answered = {(route.target, route.port) for route in tried if route.status}
@@ -66,11 +66,11 @@ def _http_ports(
     yield from sorted(usable, key=lambda route: any(workload.id in called for workload in route.service.workloads))
 
 
-def _service_host(route: Route) -> str:
+def _service_host(route: ServicePath) -> str:
     return f"{route.service.id.name}.{route.service.id.created_in}"
 
 
-def _site(platform: Deployed, sender: HttpSender, route: Route, ends_s: float) -> Site:
+def _site(platform: Deployed, sender: HttpSender, route: ServicePath, ends_s: float) -> CrawledSite:
     address, port = platform.view.address_of(route.service), route.port.number
     headers = {"Host": route.host, "User-Agent": "sim-verify", "Accept": "text/html, application/json, */*"}
     if route.host in https_hosts(platform.inventory):
@@ -86,16 +86,16 @@ def _site(platform: Deployed, sender: HttpSender, route: Route, ends_s: float) -
 
     origin = f"http://{_service_host(route)}" + ("" if port == _HTTP_PORT else f":{port}")
     hosts = {route.host.partition(":")[0].lower(), route.service.id.name, _service_host(route), route.service.host}
-    return Site(origin, hosts, get)
+    return CrawledSite(origin, hosts, get)
 
 
-def _record(recorder: Recorder, route: Route, draft: Draft) -> None:
+def _record(recorder: Recorder, route: ServicePath, draft: JourneyDraft) -> None:
     if route.host != _service_host(route):
         draft = _with_host(draft, route.host)
     recorder.record(JourneyDrafted(target=str(route.service.id), outcome=Outcome.OK, draft=_redact(draft)))
 
 
-def _with_host(draft: Draft, host: str) -> Draft:
+def _with_host(draft: JourneyDraft, host: str) -> JourneyDraft:
     """The draft for a program that was asked under its public name."""
 
     def address(request: DraftRequest) -> DraftRequest:
@@ -107,7 +107,7 @@ def _with_host(draft: Draft, host: str) -> Draft:
 
 def _redact(value: Any) -> Any:
     """A document's example, or a link, may hold one of the manifests' secrets."""
-    if isinstance(value, Draft | DraftRequest):
+    if isinstance(value, JourneyDraft | DraftRequest):
         return replace(value, **{name: _redact(inner) for name, inner in vars(value).items()})
     if isinstance(value, dict):
         return {_redact(key): _redact(inner) for key, inner in value.items()}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from sim.verify.events.journey_drafts import TO_FILL_IN, Draft, DraftRequest
+from sim.verify.events.journey_drafts import TO_FILL_IN, DraftRequest, JourneyDraft
 from sim.verify.observers.journey_drafts import words
 from sim.verify.observers.journey_drafts.pages import Field, Form
 
@@ -26,7 +26,7 @@ def links_to_follow(links: Sequence[str]) -> list[str]:
     return sorted((link for link in pages if not words.NO_WRITE.search(link)), key=rank, reverse=True)
 
 
-def draft_from_forms(forms: Sequence[Form], origin: str) -> Draft | None:
+def draft_from_forms(forms: Sequence[Form], origin: str) -> JourneyDraft | None:
     """A journey for the most likely form. If a login hides all others, the user has to fill in the write."""
     login = next(filter(_is_login, forms), None)
     setup = _submit(login, origin, _login_values(login)) if login else ()
@@ -34,10 +34,12 @@ def draft_from_forms(forms: Sequence[Form], origin: str) -> Draft | None:
     if form:
         write = _submit(form, origin, _values_with_id(form))
         is_sign_up = bool(form.of_kind("password"))
-        return Draft(name=words.name_after(form.action), page=form.page, setup=() if is_sign_up else setup, write=write)
+        return JourneyDraft(
+            name=words.name_after(form.action), page=form.page, setup=() if is_sign_up else setup, write=write
+        )
     if login:
         unknown = DraftRequest(url=f"{origin}/{TO_FILL_IN}", form={TO_FILL_IN: words.ID})
-        return Draft(name="write", page=login.page, setup=setup, write=(unknown,))
+        return JourneyDraft(name="write", page=login.page, setup=setup, write=(unknown,))
     return None
 
 

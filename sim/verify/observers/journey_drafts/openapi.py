@@ -11,7 +11,7 @@ from urllib.parse import urlencode
 
 from sim.support.marked_yaml import Plain
 from sim.support.plain import at, entries, mapping
-from sim.verify.events.journey_drafts import TO_FILL_IN, Draft, DraftRequest
+from sim.verify.events.journey_drafts import TO_FILL_IN, DraftRequest, JourneyDraft
 from sim.verify.observers.journey_drafts import words
 from sim.verify.observers.journey_drafts.schemas import Schema, Schemas, is_file
 
@@ -38,7 +38,7 @@ def is_openapi(document: Plain) -> bool:
     return bool((at(document, "openapi") or at(document, "swagger")) and mapping(at(document, "paths")))
 
 
-def draft_from_openapi(document: Schema, origin: str, page: str) -> Draft | None:
+def draft_from_openapi(document: Schema, origin: str, page: str) -> JourneyDraft | None:
     """A journey for its most likely write; None if no POST accepts an id. ``origin`` is the Service's URL."""
     return _Api(Schemas(document), origin).draft(page)
 
@@ -52,14 +52,14 @@ class _Api:
     def _paths(self) -> Mapping[str, Plain]:
         return mapping(self.schemas.document.get("paths"))
 
-    def draft(self, page: str) -> Draft | None:
+    def draft(self, page: str) -> JourneyDraft | None:
         operations = list(self._posts())
         login = min(filter(self._is_login, operations), key=lambda operation: len(operation.path), default=None)
         for operation in sorted(filter(_may_store, operations), key=self._rank, reverse=True):
             if write := self._write(operation):
                 setup, headers = self._authentication(operation, login)
                 read_url = self._read_url(operation, write)
-                return Draft(
+                return JourneyDraft(
                     name=words.name_after(operation.path),
                     page=page,
                     setup=setup,

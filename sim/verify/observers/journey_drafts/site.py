@@ -11,7 +11,7 @@ from sim.cluster.probing.http_sender import HttpResponse
 from sim.manifests.read.chart_values import document_in
 from sim.support.marked_yaml import Plain
 from sim.support.plain import mapping
-from sim.verify.events.journey_drafts import Draft
+from sim.verify.events.journey_drafts import JourneyDraft
 from sim.verify.observers.journey_drafts import words
 from sim.verify.observers.journey_drafts.forms import draft_from_forms, links_to_follow
 from sim.verify.observers.journey_drafts.openapi import draft_from_openapi, is_openapi
@@ -38,7 +38,7 @@ _MAX_PAGE_LENGTH = 2**19
 
 
 @dataclass(frozen=True, slots=True)
-class Site:
+class CrawledSite:
     """One port of a Service. ``origin`` is its URL, and ``hosts`` are the names by which its pages may call it.
 
     ``get`` requests a path there, and nowhere else.
@@ -48,17 +48,17 @@ class Site:
     hosts: Collection[str]
     get: Callable[[str], HttpResponse]
 
-    def draft(self) -> Draft | None:
+    def draft(self) -> JourneyDraft | None:
         return self._draft_from_document() or self._draft_from_pages()
 
-    def _draft_from_document(self) -> Draft | None:
+    def _draft_from_document(self) -> JourneyDraft | None:
         for path in _DOCUMENT_PATHS:
             response = self.get(path)
             if response.status == HTTPStatus.OK and is_openapi(document := _parse(response.text, path)):
                 return draft_from_openapi(mapping(document), self.origin, path)
         return None
 
-    def _draft_from_pages(self) -> Draft | None:
+    def _draft_from_pages(self) -> JourneyDraft | None:
         pages = {"/": self._read("/")}
         for _ in range(_MAX_LINK_DEPTH):
             links = dict.fromkeys(link for page in pages.values() for link in page.links if link not in pages)

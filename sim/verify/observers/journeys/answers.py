@@ -20,7 +20,7 @@ _URL_PART = re.compile(r"([/?&=#])")
 
 
 @dataclass(frozen=True)
-class Answer:
+class JourneyResponse:
     """``was_redirected``: it is that of another URL than the request's. The last two fields say what was asked."""
 
     response: HttpResponse
@@ -106,7 +106,7 @@ class Acknowledgement:
     target: re.Pattern[str]
 
     @classmethod
-    def shared_by(cls, answers: Sequence[Answer]) -> Acknowledgement | None:
+    def shared_by(cls, answers: Sequence[JourneyResponse]) -> Acknowledgement | None:
         """None unless the answers are alike. A part of the target that differs among them may be anything similar."""
         statuses = {answer.response.status for answer in answers}
         targets = [_URL_PART.split(_without_path_parameters(answer.location)) for answer in answers]
@@ -114,7 +114,7 @@ class Acknowledgement:
             return None
         return cls(statuses.pop(), re.compile("".join(map(_pattern_of, zip(*targets, strict=True)))))
 
-    def matches(self, answer: Answer) -> bool:
+    def matches(self, answer: JourneyResponse) -> bool:
         return answer.response.status == self.status and bool(
             self.target.fullmatch(_without_path_parameters(answer.location))
         )

@@ -9,10 +9,10 @@ from urllib.parse import quote, unquote, urljoin, urlsplit
 
 from sim.support.redaction import GATE
 from sim.support.settings.journeys import COOKIE, Journey, Request
-from sim.verify.observers.journeys.answers import Answer
+from sim.verify.observers.journeys.answers import JourneyResponse
 from sim.verify.observers.journeys.confidential import CONFIDENTIAL_NAME, quoted_error
 from sim.verify.observers.journeys.entrances import Approach
-from sim.verify.observers.journeys.site import Site
+from sim.verify.observers.journeys.site import JourneySite
 from sim.verify.observers.journeys.templates import Encoded, Values, encode
 
 _MAX_REDIRECTS = 5
@@ -31,7 +31,7 @@ class Browser:
     A cookie's attributes are ignored: it is meant for the public host and for TLS, which end before the Service.
     """
 
-    site: Site
+    site: JourneySite
     journey: Journey
     secrets: set[str]
     approach: Approach = Approach.AS_VISITOR
@@ -39,7 +39,9 @@ class Browser:
     _learnt_secrets: int = 0
     _is_fork: bool = False
 
-    def send(self, request: Request, values: Values, timeout_s: float, *, follows_redirects: bool = True) -> Answer:
+    def send(
+        self, request: Request, values: Values, timeout_s: float, *, follows_redirects: bool = True
+    ) -> JourneyResponse:
         """Raises SimError when sim's own means fail."""
         self._learn_tokens(request, values)
         encoded = encode(request, values)
@@ -54,7 +56,7 @@ class Browser:
             answer = replace(self._send_once(request, encoded, timeout_s), was_redirected=True)
         return answer
 
-    def fork(self, site: Site, *, with_cookies: bool) -> Browser:
+    def fork(self, site: JourneySite, *, with_cookies: bool) -> Browser:
         """Returns a copy for one write beside others. What it learns goes with it."""
         cookies = dict(self._cookies) if with_cookies else {}
         return replace(self, site=site, secrets=set(self.secrets), _cookies=cookies, _is_fork=True)
@@ -79,14 +81,16 @@ class Browser:
                     self._learn_secret(token)
         return {**added, **encoded.headers, "Host": host}
 
-    def _send_once(self, request: Request, encoded: Encoded, timeout_s: float) -> Answer:
+    def _send_once(self, request: Request, encoded: Encoded, timeout_s: float) -> JourneyResponse:
         if self._cookies:
             cookies = [encoded.headers.get("Cookie"), *(f"{name}={value}" for name, value in self._cookies.items())]
             encoded = replace(encoded, headers={**encoded.headers, "Cookie": "; ".join(filter(None, cookies))})
         response = self.site.send(request, encoded, timeout_s)
         for header in response.header_values("Set-Cookie"):
             self._keep_cookie(header)
-        return Answer(response, target=encoded.target, is_https=encoded.headers.get("X-Forwarded-Proto") == "https")
+        return JourneyResponse(
+            response, target=encoded.target, is_https=encoded.headers.get("X-Forwarded-Proto") == "https"
+        )
 
     def _keep_cookie(self, header: str) -> None:
         pair, *attributes = (part.strip() for part in header.split(";"))
@@ -110,7 +114,7 @@ class Browser:
             if not self._is_fork:
                 GATE.learn([value])
 
-    def describe(self, request: Request, answer: Answer) -> str:
+    def describe(self, request: Request, answer: JourneyResponse) -> str:
         """Says which request it was, and what came back."""
         response = answer.response
         if response.failure:

@@ -11,7 +11,7 @@ from urllib.parse import parse_qsl, urlsplit
 
 from sim.cluster.probing.http_sender import HttpResponse
 from sim.errors import RigError
-from sim.manifests.discover.containers import Sources
+from sim.manifests.discover.containers import ReferencedObjects
 from sim.manifests.discover.inventory import Inventory
 from sim.support.redaction import GATE, MARK, without_values
 from sim.support.settings.journeys import PLACEHOLDER, SECRET, Journey, Request, texts_in
@@ -30,7 +30,7 @@ _QUOTED_CHARACTERS = 200
 def values_from_secrets(journey: Journey, inventory: Inventory) -> dict[str, str]:
     """The value of each ``{secret.NAME/KEY}``, from the namespace of the write's Service. Raises RigError."""
     namespace = destination_of(journey.write, inventory).service.id.created_in
-    sources, values = Sources(inventory.objects), {}
+    sources, values = ReferencedObjects(inventory.objects), {}
     for placeholder in {name for step in journey.steps for name in step.placeholders}:
         if placeholder.startswith(SECRET):
             name, _, key = placeholder.removeprefix(SECRET).partition("/")

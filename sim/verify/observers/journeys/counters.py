@@ -9,12 +9,12 @@ from http import HTTPStatus
 from typing import Protocol
 
 from sim.errors import RigError
-from sim.servers.discovered.usage import Role
+from sim.servers.discovered.usage import LocationRole
 from sim.support.settings.journeys import ID, PLACEHOLDER, Request
 from sim.verify.events.journeys import DataPlace
-from sim.verify.observers.journeys.answers import Answer
-from sim.verify.observers.journeys.session import Session
-from sim.verify.observers.journeys.site import Site
+from sim.verify.observers.journeys.answers import JourneyResponse
+from sim.verify.observers.journeys.session import JourneySession
+from sim.verify.observers.journeys.site import JourneySite
 from sim.verify.observers.journeys.templates import Values, filled
 
 Source = DataPlace | None
@@ -51,7 +51,7 @@ class ReadCounter:
     Later an answer of another shape, such as a redirect to a login page, says nothing about a write.
     """
 
-    session: Session
+    session: JourneySession
     request: Request
     is_learning: bool = True
     last_answer: str = ""
@@ -68,7 +68,7 @@ class ReadCounter:
         return len({self._request_key(values) for values in writes}) == 1
 
     def count(self, ids: Sequence[str]) -> Found:
-        answers: dict[str, Answer] = {}
+        answers: dict[str, JourneyResponse] = {}
         counts = dict.fromkeys(ids, 0)
         with self.session.lock:
             for entry_id in self._not_overwritten(ids):
@@ -102,7 +102,7 @@ class ReadCounter:
         names = self.request.placeholders - self.session.header_placeholders(self.request)
         return repr([values[name] for name in sorted(names)])
 
-    def _read(self, values: Values) -> Answer:
+    def _read(self, values: Values) -> JourneyResponse:
         answer = self.session.read(self.request, values)
         self.last_answer = self.session.browser.describe(self.request, answer)
         status = answer.response.status
@@ -114,7 +114,7 @@ class ReadCounter:
             raise RigError(self.last_answer)
         return answer
 
-    def _occurrences(self, answer: Answer, values: Values) -> int:
+    def _occurrences(self, answer: JourneyResponse, values: Values) -> int:
         """A word such as "done" counts once however often it is there: it says nothing about repeats."""
         if answer.response.status >= HTTPStatus.MULTIPLE_CHOICES:
             return 0
@@ -138,7 +138,7 @@ def _unlike(value: object) -> object:
 class StoreCounter:
     """Implements :class:`WriteCounter`. ``moved``: where an upgrade has put the data of a store."""
 
-    site: Site
+    site: JourneySite
     prefix: str
     stores: Collection[DataPlace]
     moved: dict[DataPlace, DataPlace] = field(default_factory=dict)
@@ -157,7 +157,7 @@ class StoreCounter:
         def has_all(place: DataPlace) -> bool:
             return all(counts.get(place, Counter())[entry_id] for entry_id in known_ids)
 
-        holders = sorted(place for place in counts if place.location.role is Role.STORED and has_all(place))
+        holders = sorted(place for place in counts if place.location.role is LocationRole.STORED and has_all(place))
         successors = [place for place in holders if place not in self.stores]
         for store in self.stores:
             if not has_all(store) and successors:

@@ -14,17 +14,17 @@ from sim.manifests.discover.connections.ingress_routes import ingress_routes
 from sim.manifests.discover.model import Workload
 from sim.support.settings.journeys import Request
 from sim.support.waiting import poll
+from sim.verify.checks.log_excerpts import error_lines
 from sim.verify.checks.symptoms.rules import PODS_DIFFER
-from sim.verify.checks.telling_lines import error_lines
-from sim.verify.cluster.view import Backend
+from sim.verify.cluster.view import ServiceBackend
 from sim.verify.events.journeys import DataPlace, JourneyTried
-from sim.verify.observers.journeys.answers import Answer
+from sim.verify.observers.journeys.answers import JourneyResponse
 from sim.verify.observers.journeys.counters import ReadCounter
 from sim.verify.observers.journeys.divided_files import balanced_owner, is_balanced, is_divided, writes_by_pod
 from sim.verify.observers.journeys.entrances import Approach
 from sim.verify.observers.journeys.failing_workers import FailingWorker, WorkerSearch
 from sim.verify.observers.journeys.path import destination_of
-from sim.verify.observers.journeys.session import Session
+from sim.verify.observers.journeys.session import JourneySession
 from sim.verify.observers.journeys.site import ClusterSite
 from sim.verify.observers.journeys.trial import Baseline, NotAcknowledgedError, NotArrivedError
 from sim.verify.observers.journeys.writer import Writer, new_prefix
@@ -45,7 +45,7 @@ class Diagnosis:
     """In the user's cluster it tries no pod alone."""
 
     site: ClusterSite
-    session: Session
+    session: JourneySession
     began_s: float = 0.0
 
     @property
@@ -171,7 +171,7 @@ class Diagnosis:
 
         return not poll(are_alike, self.site.clock, deadline_s=_LAG_TIMEOUT_S, poll_s=1.0)
 
-    def _backends(self, request: Request) -> list[Backend]:
+    def _backends(self, request: Request) -> list[ServiceBackend]:
         """Lists the pods to try alone: none unless the request's Service may send one client to several."""
         platform = self.site.platform
         destination = destination_of(request, platform.inventory)
@@ -183,14 +183,14 @@ class Diagnosis:
         )
 
     @contextmanager
-    def _only_on(self, backend: Backend) -> Iterator[None]:
+    def _only_on(self, backend: ServiceBackend) -> Iterator[None]:
         self.site.only_pod = backend
         try:
             yield
         finally:
             self.site.only_pod = None
 
-    def _is_wrong(self, answer: Answer | None) -> bool:
+    def _is_wrong(self, answer: JourneyResponse | None) -> bool:
         """Whether no login, header or field would have helped. What is declared must be served."""
         if answer is None:
             return False

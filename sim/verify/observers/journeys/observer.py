@@ -32,7 +32,7 @@ from sim.verify.observers.journeys.diagnosis import Diagnosis
 from sim.verify.observers.journeys.path import JourneyPath, path_of, paths_of
 from sim.verify.observers.journeys.reach import Reach, Refusal, refusal_of
 from sim.verify.observers.journeys.resuming import Resumption
-from sim.verify.observers.journeys.session import Session
+from sim.verify.observers.journeys.session import JourneySession
 from sim.verify.observers.journeys.settling import Settler
 from sim.verify.observers.journeys.site import ClusterSite
 from sim.verify.observers.journeys.sole_store import sole_store_of
@@ -157,7 +157,7 @@ class Journeys(TurnObserver):
             return None
         sender = self.resources.enter_context(closing(HttpSender(platform.relay)))
         site = ClusterSite(platform, path, sender, self._interrupted)
-        writer = Writer(Session(Browser(site, journey, secrets_of(journey))))
+        writer = Writer(JourneySession(Browser(site, journey, secrets_of(journey))))
         diagnosis = Diagnosis(site, writer.session, began_s=site.clock.now_s())
         try:
             from_secrets = values_from_secrets(journey, platform.inventory)

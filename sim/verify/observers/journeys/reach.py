@@ -16,7 +16,7 @@ from sim.verify.observers.journeys.surroundings import Peer, ServiceName, Surrou
 
 
 @dataclass(frozen=True, slots=True)
-class Destination:
+class WriteDestination:
     """``name`` is what ``--disposable`` takes for it. So are ``other_names``, which may be secret."""
 
     name: str
@@ -40,7 +40,7 @@ class Refusal:
     evidence: Sequence[str] = ()
 
 
-def refusal_of(destinations: Sequence[Destination], consent: Consent) -> Refusal | None:
+def refusal_of(destinations: Sequence[WriteDestination], consent: Consent) -> Refusal | None:
     """None if all of them are disposable."""
     lacking = [destination for destination in destinations if not destination.is_allowed_by(consent)]
     if not lacking:
@@ -63,7 +63,7 @@ class _Links:
     services: set[ServiceName] = field(default_factory=set)
     hosts: set[str] = field(default_factory=set)
     stores: set[ObjectId | str] = field(default_factory=set)
-    destinations: list[Destination] = field(default_factory=list)
+    destinations: list[WriteDestination] = field(default_factory=list)
 
     def add(self, other: _Links) -> None:
         self.workloads |= other.workloads
@@ -83,7 +83,7 @@ class Reach:
         for peer in surroundings.peers:
             self._links.setdefault(peer.owner, _Links()).add(self._links_of(peer))
 
-    def destinations(self, path: JourneyPath) -> list[Destination]:
+    def destinations(self, path: JourneyPath) -> list[WriteDestination]:
         """The namespaces, the hosts, and the settings that sim cannot see through."""
         reached = _Links({ObjectId(workload.created_in, workload.kind, workload.name) for workload in path.workloads})
         for service in sorted(path.services):
@@ -177,7 +177,7 @@ class Reach:
                 links.destinations.append(_outside(host, named_by))
         if not hosts and not spec.get("selector"):
             evidence = f"named by {named_by}, which has neither a selector nor endpoints yet"
-            links.destinations.append(Destination(f"{name}.{namespace}.svc", f"the Service {name}", evidence))
+            links.destinations.append(WriteDestination(f"{name}.{namespace}.svc", f"the Service {name}", evidence))
 
     def _selected(self, service: ServiceName) -> set[ObjectId]:
         selector = self._surroundings.services[service].get("selector")
@@ -190,19 +190,19 @@ def _is_of_another_cluster(host: str) -> bool:
     return host.partition(".svc.")[2] not in {"", "cluster.local"}
 
 
-def _namespace(name: str) -> Destination:
-    return Destination(name, f"namespace {name}", is_namespace=True)
+def _namespace(name: str) -> WriteDestination:
+    return WriteDestination(name, f"namespace {name}", is_namespace=True)
 
 
-def _outside(host: str, named_by: str) -> Destination:
+def _outside(host: str, named_by: str) -> WriteDestination:
     """A host that leads to nothing that sim sees. ``ledger.books`` may be a domain, or in the namespace ``books``."""
     evidence = f"named by {named_by}"
     namespace = "" if _is_of_another_cluster(host) else next((name for name, _ in service_names(host, "")), "")
     if namespace and ".svc." in f"{host}.":
-        return Destination(namespace, f"namespace {namespace}", evidence, frozenset({host}), is_namespace=True)
-    return Destination(host, f"the host {host}", evidence, frozenset({namespace or host}))
+        return WriteDestination(namespace, f"namespace {namespace}", evidence, frozenset({host}), is_namespace=True)
+    return WriteDestination(host, f"the host {host}", evidence, frozenset({namespace or host}))
 
 
-def _setting(peer: Peer, origin: str, evidence: str, other_names: frozenset[str] = frozenset()) -> Destination:
+def _setting(peer: Peer, origin: str, evidence: str, other_names: frozenset[str] = frozenset()) -> WriteDestination:
     name = f"{peer.owner.namespace}/{peer.owner.name}:{origin}"
-    return Destination(name, f"what {peer.owner.name} reaches by {origin}", evidence, other_names)
+    return WriteDestination(name, f"what {peer.owner.name} reaches by {origin}", evidence, other_names)

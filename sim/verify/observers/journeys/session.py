@@ -14,11 +14,11 @@ from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.support.settings.journeys import PLACEHOLDER, Command, Request, texts_in
-from sim.verify.checks.telling_lines import telling_lines
-from sim.verify.observers.journeys.answers import Acknowledgement, Answer
+from sim.verify.checks.log_excerpts import significant_lines
+from sim.verify.observers.journeys.answers import Acknowledgement, JourneyResponse
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.confidential import quoted_error
-from sim.verify.observers.journeys.site import Site
+from sim.verify.observers.journeys.site import JourneySite
 from sim.verify.observers.journeys.templates import MissingFieldError, Values, filled, values_of
 
 _SETUP_TIMEOUT_S = 30.0
@@ -33,7 +33,7 @@ _SIGN_UP = re.compile(r"passw|regist|sign.?up", re.IGNORECASE)
 class _StepError(RigError):
     """A request has not succeeded. ``answer`` is None if it could not be made."""
 
-    def __init__(self, what: str, answer: Answer | None = None) -> None:
+    def __init__(self, what: str, answer: JourneyResponse | None = None) -> None:
         super().__init__(what)
         self.answer = answer
 
@@ -48,7 +48,7 @@ class _StepError(RigError):
 
 
 @dataclass(slots=True)
-class Session:
+class JourneySession:
     """Until it has an ``acknowledgement``, any status below 400 is one, unless it sends the write elsewhere.
 
     ``read_values``: for each acknowledged write, the values of the placeholders in ``read`` as they were then.
@@ -60,24 +60,24 @@ class Session:
     """The values of the placeholders that name a Secret."""
     acknowledgement: Acknowledgement | None = None
     read_values: dict[str, Values] = field(default_factory=dict)
-    last_answer: Answer | None = None
+    last_answer: JourneyResponse | None = None
     """That of the latest write which was acknowledged."""
     last_failure: str = ""
     """Why the latest write that was not acknowledged was not."""
-    last_failure_answer: Answer | None = None
+    last_failure_answer: JourneyResponse | None = None
     """None if its request could not be made."""
-    failed_setup: list[Answer | None] = field(default_factory=list)
+    failed_setup: list[JourneyResponse | None] = field(default_factory=list)
     """The same for each request of the setup that has never succeeded."""
-    last_read: Answer | None = None
+    last_read: JourneyResponse | None = None
     has_failed_for_now: bool = False
     """That failure may pass by itself."""
     has_setup_failed_for_now: bool = False
     lock: threading.Lock = field(default_factory=threading.Lock)
-    _setup_answers: dict[int, Answer] = field(default_factory=dict)
+    _setup_answers: dict[int, JourneyResponse] = field(default_factory=dict)
     _setup_s: float = float("-inf")
     _commands_s: float = float("-inf")
     _may_be_logged_out: bool = False
-    _latest: dict[int, Answer | str] = field(default_factory=dict)
+    _latest: dict[int, JourneyResponse | str] = field(default_factory=dict)
     """By the id of a step: its latest answer, or what has happened instead."""
 
     def transcript(self) -> str:
@@ -126,7 +126,7 @@ class Session:
         self._may_be_logged_out = False
         return failures
 
-    def fork(self, site: Site, *, with_cookies: bool) -> Session:
+    def fork(self, site: JourneySite, *, with_cookies: bool) -> JourneySession:
         """Returns a copy for one write beside others. It shares the login and the ``read_values``."""
         browser = self.browser.fork(site, with_cookies=with_cookies)
         return replace(self, browser=browser, lock=threading.Lock(), _latest={}, _may_be_logged_out=False)
@@ -165,7 +165,7 @@ class Session:
             self.read_values[entry_id] = self._values_for(journey.read, entry_id, [*answers, answer])
         self.last_answer = answer
 
-    def _why_not_carried_out(self, answer: Answer) -> str:
+    def _why_not_carried_out(self, answer: JourneyResponse) -> str:
         journey = self.browser.journey
         if answer.asks_to_repeat:
             return "the application wants the request at that URL"
@@ -175,7 +175,7 @@ class Session:
             return "the login in its setup has failed" if journey.setup else "it needs a login in its setup"
         return ""
 
-    def _run(self, command: Command, earlier: Sequence[Answer]) -> Answer:
+    def _run(self, command: Command, earlier: Sequence[JourneyResponse]) -> JourneyResponse:
         """Returns its output as an answer. Raises _StepError unless it succeeds."""
         browser = self.browser
         values = self._values_for(command, "", earlier)
@@ -186,19 +186,19 @@ class Session:
         self._commands_s = browser.site.clock.now_s()
         ending = self._latest[id(command)] = f"{command} exited with {code}"
         if code:
-            last_error = HttpResponse(body="".join(telling_lines(output, 1)).encode())
+            last_error = HttpResponse(body="".join(significant_lines(output, 1)).encode())
             raise _StepError(f"{ending}: {quoted_error(last_error, browser.journey, browser.secrets)}")
-        return Answer(HttpResponse(status=HTTPStatus.OK, body=output.encode()))
+        return JourneyResponse(HttpResponse(status=HTTPStatus.OK, body=output.encode()))
 
     def _send(
         self,
         request: Request,
         entry_id: str,
-        earlier: Sequence[Answer],
+        earlier: Sequence[JourneyResponse],
         timeout_s: float,
         *,
         follows_redirects: bool = True,
-    ) -> Answer:
+    ) -> JourneyResponse:
         """Raises _StepError unless it succeeds."""
         values = self._values_for(request, entry_id, earlier)
         answer = self.browser.send(request, values, timeout_s, follows_redirects=follows_redirects)
@@ -209,7 +209,7 @@ class Session:
             raise _StepError(f"{self.browser.describe(request, answer)}, without what contains says", answer)
         return answer
 
-    def read(self, request: Request, values: Values) -> Answer:
+    def read(self, request: Request, values: Values) -> JourneyResponse:
         """Sends the read with a write's ``values``. Its headers get the tokens of the latest login.
 
         Raises SimError when sim's own means fail.
@@ -231,13 +231,13 @@ class Session:
         except MissingFieldError:
             return None
 
-    def _answers_of_setup(self) -> list[Answer]:
+    def _answers_of_setup(self) -> list[JourneyResponse]:
         return [answer for _, answer in sorted(self._setup_answers.items())]
 
     def _known_values(self) -> Values:
         return {**self.from_secrets, **self.browser.cookie_values}
 
-    def _values_for(self, request: Request | Command, entry_id: str, answers: Sequence[Answer]) -> Values:
+    def _values_for(self, request: Request | Command, entry_id: str, answers: Sequence[JourneyResponse]) -> Values:
         contains = request.contains if isinstance(request, Request) else ""
         placeholders = {"id", *request.placeholders, *PLACEHOLDER.findall(contains)}
         try:

@@ -8,12 +8,12 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from sim.errors import RigError, SimError
-from sim.servers.discovered.usage import Backlog, Role
+from sim.servers.discovered.usage import Backlog, LocationRole
 from sim.support.wording import counted, listed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journeys import DataPlace, Tally, Unfinished
 from sim.verify.observers.journeys.counters import Source
-from sim.verify.observers.journeys.site import Site
+from sim.verify.observers.journeys.site import JourneySite
 from sim.verify.observers.journeys.trial import Baseline, other_jobs_in, search_interval_s
 from sim.verify.observers.journeys.writer import Writer
 
@@ -135,7 +135,7 @@ class Settler:
         if may_be_cut_off or self.limited.issuperset(self.baseline.usual):
             raise RigError("only a part of them can be seen", next_step=_ONLY_A_PART)
         timeout_s = _STUCK_TIMEOUT_S if is_queued or not is_flowing else _LOSS_TIMEOUT_S
-        if is_flowing and roles - {Role.QUEUED}:
+        if is_flowing and roles - {LocationRole.QUEUED}:
             timeout_s = _REDELIVERY_TIMEOUT_S
         if is_flowing and not self._has_vanished(count):
             count.wait(self._timeout_s(timeout_s))
@@ -169,7 +169,7 @@ class Settler:
         baseline, unsearched = self.baseline, set(self.writer.session.browser.site.unsearched)
         unexplained = len(count.missing()) - _total(unfinished)
         guesses = [found for found in unfinished if self._is_a_guess(found)]
-        on_their_way = [found for found in guesses if found.queue.location.role is not Role.QUEUED]
+        on_their_way = [found for found in guesses if found.queue.location.role is not LocationRole.QUEUED]
         lacks_evidence = len(count.missing()) > _total(unfinished) - _total(on_their_way)
         if on_their_way and unexplained <= 0 and lacks_evidence and not self._has_vanished(count):
             places = listed(str(found.queue) for found in on_their_way)
@@ -211,12 +211,12 @@ class _Count:
     baseline: Baseline
     limited: Collection[Source]
     on_wait: Callable[[int], None]
-    _told_s: float = -math.inf
+    _progress_shown_s: float = -math.inf
     _rebalance_began_s: float = math.inf
     _found: dict[Source, dict[str, int]] = field(default_factory=dict)
 
     @property
-    def _site(self) -> Site:
+    def _site(self) -> JourneySite:
         return self.writer.session.browser.site
 
     def read(self, ids: Sequence[str]) -> None:
@@ -268,8 +268,8 @@ class _Count:
             if clock.now_s() - moved_s > quiet_s * self._site.pause(poll_s):
                 return
             missing = self.missing()
-            if clock.now_s() - self._told_s > _PROGRESS_INTERVAL_S:
-                self._told_s = clock.now_s()
+            if clock.now_s() - self._progress_shown_s > _PROGRESS_INTERVAL_S:
+                self._progress_shown_s = clock.now_s()
                 self.on_wait(len(missing))
             self.read(_from_both_ends(missing, _POLLED_READS) if self.baseline.counter.reads_one_by_one else missing)
             if self.missing() != missing:
@@ -320,7 +320,7 @@ class _Count:
         for place, counts in sorted(self._site.search_everywhere(self.writer.prefix, keys | keys_of_missing).items()):
             has_every_write = place in self.baseline.stores or (controls and all(map(counts.get, controls)))
             ids = sorted(missing.intersection(+counts))
-            if ids and not has_every_write and place.location.role is not Role.TRANSIENT:
+            if ids and not has_every_write and place.location.role is not LocationRole.TRANSIENT:
                 others = counts.total() - sum(counts[entry_id] for entry_id in ids)
                 if others <= len(ids) or place in known:
                     yield Unfinished(queue=place, count=len(ids), ids=tuple(ids))
@@ -332,8 +332,8 @@ class _Count:
             if not self._may_have_writes(DataPlace(broker, backlog.location()), before):
                 continue
             growth = {
-                Role.QUEUED: backlog.waiting - before.waiting,
-                Role.IN_FLIGHT: backlog.in_flight - before.in_flight,
+                LocationRole.QUEUED: backlog.waiting - before.waiting,
+                LocationRole.IN_FLIGHT: backlog.in_flight - before.in_flight,
             }
             for role, count in growth.items():
                 if count > 0 and (before.consumers or not before.waiting):

@@ -22,7 +22,7 @@ from sim.servers.discovered.usage import Backlog, IdSearch, Location, SearchResu
 from sim.support.settings.journeys import Command, Request
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_access import login_to
-from sim.verify.cluster.view import Backend
+from sim.verify.cluster.view import ServiceBackend
 from sim.verify.events.journeys import DataPlace
 from sim.verify.observers.journeys.entrances import Entrance, Entrances, workload_for
 from sim.verify.observers.journeys.path import JourneyPath
@@ -38,7 +38,7 @@ Backlogs = Mapping[tuple[str, str], Backlog]
 """By the broker's workload and the queue's name."""
 
 
-class Site(Protocol):
+class JourneySite(Protocol):
     """Where a journey runs. Each method raises SimError if sim's own means fail, or the run has to stop."""
 
     @property
@@ -94,7 +94,7 @@ class Site(Protocol):
 
 @dataclass(slots=True)
 class ClusterSite:
-    """Implements :class:`Site`. ``interrupted`` ends the waits of a thread that Ctrl-C does not reach."""
+    """Implements :class:`JourneySite`. ``interrupted`` ends the waits of a thread that Ctrl-C does not reach."""
 
     platform: Deployed
     path: JourneyPath
@@ -103,9 +103,9 @@ class ClusterSite:
     search_failures: dict[str, str] = field(default_factory=dict)
     unsearched: set[str] = field(default_factory=set)
     keys: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
-    only_pod: Backend | None = None
+    only_pod: ServiceBackend | None = None
     """The pod that gets all requests to its Service."""
-    choose_pod: Callable[[Service, ServicePort], Backend | None] | None = None
+    choose_pod: Callable[[Service, ServicePort], ServiceBackend | None] | None = None
     """Takes the place of kube-proxy."""
     _entrances: Entrances | None = None
 

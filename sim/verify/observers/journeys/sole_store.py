@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from sim.manifests.discover.inventory import Inventory
-from sim.servers.discovered.usage import OTHER_JOBS, Role
+from sim.servers.discovered.usage import OTHER_JOBS, LocationRole
 from sim.verify.observers.journeys.site import ClusterSite, Counts
 
 
@@ -33,6 +33,6 @@ def _holders(found: Counts, inventory: Inventory) -> Iterator[str]:
     """The workloads from which a read could get the ids. A queue or a log that they have passed is none."""
     caches = {str(server.workload.id) for server in inventory.servers if server.store.often_a_cache}
     for place, counts in found.items():
-        is_cached = place.location.role is Role.TRANSIENT and place.workload in caches
-        if counts.keys() - {OTHER_JOBS} and (place.location.role is Role.STORED or is_cached):
+        is_cached = place.location.role is LocationRole.TRANSIENT and place.workload in caches
+        if counts.keys() - {OTHER_JOBS} and (place.location.role is LocationRole.STORED or is_cached):
             yield place.workload

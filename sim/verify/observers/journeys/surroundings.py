@@ -12,7 +12,7 @@ from sim.cluster.probing.own_pods import ROLE
 from sim.cluster.resources import ENDPOINT_SLICES, PODS, SERVICES, Object, Resource, name_of, namespace_of
 from sim.cluster.shared.consent import Consent
 from sim.manifests.discover.connections.possible_addresses import PossibleAddress, is_own_ip, possible_addresses
-from sim.manifests.discover.containers import Sources, read_containers
+from sim.manifests.discover.containers import ReferencedObjects, read_containers
 from sim.manifests.discover.data_signs import signs_of_a_store
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.recognition import recognize
@@ -87,7 +87,7 @@ def read_surroundings(api: KubernetesApi, inventory: Inventory, consent: Consent
             sources = {reference.source: read(reference.source) for reference in references}
         present = {source: body for source, body in sources.items() if body}
         all_sources += present.values()
-        peer = _peer(owner, pod, Sources(present if sources else inventory.objects))
+        peer = _peer(owner, pod, ReferencedObjects(present if sources else inventory.objects))
         peers.append(replace(peer, unread=dict(_unread(pod, references, sources))))
 
     services: dict[ServiceName, Object] = {
@@ -100,7 +100,7 @@ def read_surroundings(api: KubernetesApi, inventory: Inventory, consent: Consent
     return Surroundings(peers, services, _manual_endpoints(listed(ENDPOINT_SLICES)))
 
 
-def _peer(owner: ObjectId, pod: Object, sources: Sources) -> Peer:
+def _peer(owner: ObjectId, pod: Object, sources: ReferencedObjects) -> Peer:
     spec = pod["spec"]
     labels = pod["metadata"].get("labels") or {}
     containers = list(read_containers(owner.namespace, _as_started(spec, owner), (), None, sources))

@@ -12,7 +12,7 @@ from urllib3 import encode_multipart_formdata
 
 from sim.errors import RigError
 from sim.support.settings.journeys import COOKIE, PLACEHOLDER, Request
-from sim.verify.observers.journeys.answers import Answer
+from sim.verify.observers.journeys.answers import JourneyResponse
 
 Values = Mapping[str, object]
 """A placeholder, without its braces → its value."""
@@ -34,12 +34,12 @@ class Encoded:
     body: bytes
 
 
-def values_of(placeholders: Iterable[str], known: Values, answers: Sequence[Answer]) -> dict[str, object]:
+def values_of(placeholders: Iterable[str], known: Values, answers: Sequence[JourneyResponse]) -> dict[str, object]:
     """Takes each that is not ``known`` from the latest of the ``answers`` that has it. Raises MissingFieldError."""
     return {name: known[name] if name in known else _from_answers(name, answers) for name in placeholders}
 
 
-def _from_answers(placeholder: str, answers: Sequence[Answer]) -> object:
+def _from_answers(placeholder: str, answers: Sequence[JourneyResponse]) -> object:
     if placeholder.startswith(COOKIE):
         raise MissingFieldError(f"no answer before it has set the cookie {placeholder.removeprefix(COOKIE)}")
     _, *path = placeholder.split(".")

@@ -9,13 +9,13 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 
 from sim.errors import RigError, SimError
-from sim.servers.discovered.usage import OTHER_JOBS, Role
+from sim.servers.discovered.usage import OTHER_JOBS, LocationRole
 from sim.support.wording import counted
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journeys import DataPlace
-from sim.verify.observers.journeys.answers import Acknowledgement, Answer
+from sim.verify.observers.journeys.answers import Acknowledgement, JourneyResponse
 from sim.verify.observers.journeys.counters import ReadCounter, Source, StoreCounter, WriteCounter
-from sim.verify.observers.journeys.site import Backlogs, Counts, Site
+from sim.verify.observers.journeys.site import Backlogs, Counts, JourneySite
 from sim.verify.observers.journeys.writer import MAX_RATE_PER_S, Writer
 
 _FIRST_WRITES = 4
@@ -162,7 +162,7 @@ def _send_first_writes(writer: Writer, recorder: Recorder, setup_failures: Seque
     session = writer.session
     site, journey = session.browser.site, session.browser.journey
     ends_s = site.clock.now_s() + _FIRST_WRITE_TIMEOUT_S
-    answers: list[Answer] = []
+    answers: list[JourneyResponse] = []
     while len(answers) < _FIRST_WRITES:
         if writer.write(recorder) and session.last_answer:
             answers.append(session.last_answer)
@@ -208,7 +208,7 @@ def _without_caches(places: Sequence[DataPlace], caches: Collection[str]) -> Seq
 class _Arrivals:
     """Follows the first writes. ``changed_s``: when each id last appeared somewhere that it may stay."""
 
-    site: Site
+    site: JourneySite
     prefix: str
     ids: Sequence[str]
     reader: ReadCounter | None
@@ -259,7 +259,7 @@ class _Arrivals:
         everywhere = self.site.search_everywhere(self.prefix)
         self.other_jobs = other_jobs_in(everywhere)
         for place, counts in everywhere.items():
-            if place.location.role is not Role.TRANSIENT:
+            if place.location.role is not LocationRole.TRANSIENT:
                 found[place] = counts
         self.backlogs = self.site.backlogs()
         current = {source: tuple(found[source].get(entry_id, 0) for entry_id in self.ids) for source in found}
@@ -270,7 +270,7 @@ class _Arrivals:
     def _compare(self, source: Source, current: Sequence[int] | None, now_s: float) -> None:
         nothing = [0] * len(self.ids)
         for entry_id, was, is_now in zip(self.ids, self.counts.get(source, nothing), current or nothing, strict=True):
-            if is_now > was and (source is None or source.location.role is Role.STORED):
+            if is_now > was and (source is None or source.location.role is LocationRole.STORED):
                 self.changed_s[entry_id] = now_s
             elif is_now < was and source:
                 self._left.add(source)
@@ -283,7 +283,7 @@ class _Arrivals:
         return counts.pop() if len(counts) == 1 else 0
 
     def stored_in(self) -> list[DataPlace]:
-        return sorted(place for place in self._places() if place.location.role is Role.STORED)
+        return sorted(place for place in self._places() if place.location.role is LocationRole.STORED)
 
     def resting_places(self) -> list[DataPlace]:
         return list(filter(self.usual, self.stored_in()))
@@ -304,10 +304,10 @@ class _Arrivals:
     def queues(self, pushed_to: Collection[DataPlace]) -> set[DataPlace]:
         """The places that the writes were seen to pass."""
         passed = (self._left | {*self._places()}) - {*self.resting_places()}
-        seen = {place for place in passed if place in self._left or place.location.role is not Role.STORED}
+        seen = {place for place in passed if place in self._left or place.location.role is not LocationRole.STORED}
         found = {(place.workload, place.location.name) for place in (*self._left, *self._places())}
         emptied = (place for place in pushed_to if (place.workload, place.location.name) not in found)
-        seen.update(place for place in emptied if place.location.role is not Role.TRANSIENT)
+        seen.update(place for place in emptied if place.location.role is not LocationRole.TRANSIENT)
         return seen
 
     def queues_of_brokers(self, before: Backlogs) -> Iterator[DataPlace]:
@@ -331,12 +331,12 @@ class _Arrivals:
                 grown.add(key)
         if grown:
             return all((queue.workload, queue.location.name) in grown for queue in self.queues_of_brokers(before))
-        return any(place.location.role is Role.QUEUED and self.usual(place) for place in self._places())
+        return any(place.location.role is LocationRole.QUEUED and self.usual(place) for place in self._places())
 
     def are_delayed(self) -> bool:
         """Whether the writes may all be jobs that are not due yet."""
         queues = [*self._places(), *(queue for queue, count in self.other_jobs.items() if count >= len(self.ids))]
-        return any(queue.location.role is Role.DELAYED for queue in queues)
+        return any(queue.location.role is LocationRole.DELAYED for queue in queues)
 
     def are_unfinished(self, before: Backlogs) -> bool:
         """Whether all the writes still wait for a worker, or one has taken them and has acknowledged none."""

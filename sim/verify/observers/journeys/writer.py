@@ -12,7 +12,7 @@ from sim.history import Outcome
 from sim.servers.discovered.usage import ID_DIGITS
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journeys import JourneyWrite, journey_target
-from sim.verify.observers.journeys.session import Session
+from sim.verify.observers.journeys.session import JourneySession
 from sim.verify.observers.servers.own_names import as_letters
 
 MAX_RATE_PER_S = 4.0
@@ -39,7 +39,7 @@ def new_prefix() -> str:
 class Writer:
     """Sends one write at a time, so a slow application gets fewer. ``acknowledged`` are in their order."""
 
-    session: Session
+    session: JourneySession
     prefix: str = field(default_factory=new_prefix)
     rate_per_s: float = MAX_RATE_PER_S
     acknowledged: list[str] = field(default_factory=list)

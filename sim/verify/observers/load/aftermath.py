@@ -9,8 +9,8 @@ from sim.history import Outcome
 from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.events.application_load import AfterLoad, ContainerUse, Restart
-from sim.verify.events.symptoms import OOM_KILLED, Kind
+from sim.verify.events.application_load import AfterLoad, ContainerRestart, ContainerUse
+from sim.verify.events.symptoms import OOM_KILLED, SymptomKind
 from sim.verify.observers.load.flows import Flow, RejectedError, TurnedAwayError, first_failure
 from sim.verify.observers.reconnection import reconnect_timeout_s
 
@@ -55,7 +55,7 @@ def await_recovery(platform: Deployed, flow: Flow, timeout_s: float | None = Non
 
 def restarts_since(
     platform: Deployed, began_s: float, reach: Collection[ObjectId], uses: Sequence[ContainerUse]
-) -> tuple[Restart, ...]:
+) -> tuple[ContainerRestart, ...]:
     """Returns one for each container that the load may reach. Only the kernel tells of a child process's OOM kill."""
     subjects = set(map(str, reach)) | {use.workload for use in uses if use.oom_kills}
     ended = {(use.workload, use.container) for use in uses if use.has_ended and use.workload in subjects}
@@ -68,22 +68,26 @@ def restarts_since(
     )
     for use in uses:
         if use.oom_kills:
-            killed = Restart(workload=use.workload, container=use.container, reason=OOM_KILLED)
+            killed = ContainerRestart(workload=use.workload, container=use.container, reason=OOM_KILLED)
             reported[use.workload, use.container] = killed
     return tuple(reported.values())
 
 
-def _reported_restarts(platform: Deployed, began_s: float, subjects: Collection[str]) -> dict[tuple[str, str], Restart]:
+def _reported_restarts(
+    platform: Deployed, began_s: float, subjects: Collection[str]
+) -> dict[tuple[str, str], ContainerRestart]:
     platform.symptoms.look()
     owners = platform.owners()
-    restarts: dict[tuple[str, str], Restart] = {}
+    restarts: dict[tuple[str, str], ContainerRestart] = {}
     for sighting in list(platform.symptoms.sightings):
         owner = owners.of(sighting.lineage)
-        if sighting.ended_s < began_s or sighting.kind not in {Kind.EXIT, Kind.PROBE_KILL}:
+        if sighting.ended_s < began_s or sighting.kind not in {SymptomKind.EXIT, SymptomKind.PROBE_KILL}:
             continue
         if owner and not owner.created and owner.subject in subjects:
             cause = sighting.cause
             reason = OOM_KILLED if cause.reason == OOM_KILLED else sighting.probe or f"exit code {sighting.exit_code}"
-            restart = Restart(workload=owner.subject, container=cause.container, reason=reason, log=sighting.log)
+            restart = ContainerRestart(
+                workload=owner.subject, container=cause.container, reason=reason, log=sighting.log
+            )
             restarts.setdefault((owner.subject, cause.container), restart)
     return restarts

@@ -10,7 +10,7 @@ from dataclasses import replace
 from sim.errors import SimError
 from sim.history import History, Outcome
 from sim.not_checked import NotChecked
-from sim.servers.discovered.usage import Role
+from sim.servers.discovered.usage import LocationRole
 from sim.verify.checks.survives.journeys.accounting import TurnBalance, balance_of_one_count
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.application_load import WriteCount
@@ -132,7 +132,7 @@ class Arrivals:
     def _waiting_jobs(self) -> int:
         site = self._working.site
         found = site.search_everywhere(self._working.writer.prefix)
-        searched = sum(counts.total() for place, counts in found.items() if place.location.role is Role.QUEUED)
+        searched = sum(counts.total() for place, counts in found.items() if place.location.role is LocationRole.QUEUED)
         return searched + sum(queue.waiting + queue.in_flight for queue in site.backlogs().values() if queue.consumers)
 
 

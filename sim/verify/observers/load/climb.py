@@ -26,8 +26,8 @@ from sim.verify.checks.load.stages import (
 )
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events.application_load import AfterLoad, Climb, Restart, Stage
-from sim.verify.events.symptoms import Kind
+from sim.verify.events.application_load import AfterLoad, Climb, ContainerRestart, Stage
+from sim.verify.events.symptoms import SymptomKind
 from sim.verify.observers.load.aftermath import await_recovery, restarts_since
 from sim.verify.observers.load.flows import Flow
 from sim.verify.observers.load.stages import StageRunner
@@ -104,7 +104,7 @@ class Climber:
             after = await_recovery(self.platform, self.flow)
             self._failure = None if after.is_ok else after
 
-    def _restarts(self) -> tuple[Restart, ...]:
+    def _restarts(self) -> tuple[ContainerRestart, ...]:
         uses = [use for stage in self._stages for use in stage.containers]
         return restarts_since(self.platform, self._began_s, self.flow.reach, uses)
 
@@ -120,7 +120,7 @@ class Climber:
 
         def have_probes_answered() -> bool:
             probes = [seen for seen in list(self.platform.symptoms.sightings) if seen.probe == "livenessProbe"]
-            if any(seen.kind is Kind.PROBE_KILL and seen.ended_s > began_s for seen in probes):
+            if any(seen.kind is SymptomKind.PROBE_KILL and seen.ended_s > began_s for seen in probes):
                 return True
             return clock.now_s() > max([began_s + duration_s, *(seen.ended_s for seen in probes)]) + interval_s
 

@@ -24,10 +24,10 @@ from sim.support.settings.load_settings import MAX_RATE_PER_S
 from sim.support.settings.objectives import Objective
 from sim.support.wording import listed
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.cluster.view import Backend
+from sim.verify.cluster.view import ServiceBackend
 from sim.verify.events.common import TURNED_AWAY
 from sim.verify.observers.clients import needs_of
-from sim.verify.observers.http.request_paths import Route
+from sim.verify.observers.http.request_paths import ServicePath
 from sim.verify.observers.journeys.observer import WorkingJourney
 from sim.verify.observers.load.arrivals import Arrivals
 
@@ -71,9 +71,9 @@ class Balancer:
         self.max_pods: int | None = None
         self._platform = platform
         self._turns: dict[object, Iterator[int]] = defaultdict(itertools.count)
-        self._backends: dict[object, tuple[float, list[Backend]]] = {}
+        self._backends: dict[object, tuple[float, list[ServiceBackend]]] = {}
 
-    def choose_pod(self, service: Service, port: ServicePort) -> Backend | None:
+    def choose_pod(self, service: Service, port: ServicePort) -> ServiceBackend | None:
         key, now_s = (service.id, port), self._platform.recorder.clock.now_s()
         read_s, backends = self._backends.get(key, (-math.inf, []))
         if now_s - read_s > _BACKENDS_MAX_AGE_S:
@@ -116,7 +116,7 @@ class Flow(ABC):
 class PathFlow(Flow):
     """It keeps its cookies, or each request would leave a session behind."""
 
-    def __init__(self, platform: Deployed, balancer: Balancer, routes: Sequence[Route]) -> None:
+    def __init__(self, platform: Deployed, balancer: Balancer, routes: Sequence[ServicePath]) -> None:
         self.service = routes[0].service
         needs = {str(program): list(map(str, needed)) for program, needed in needs_of(platform).items()}
         entries = {str(workload.id) for workload in self.service.workloads}
@@ -201,10 +201,10 @@ class JourneyFlow(Flow):
         self._writer.session.log_in_again()
 
 
-def path_flows(platform: Deployed, balancer: Balancer, routes: Sequence[Route]) -> list[PathFlow]:
+def path_flows(platform: Deployed, balancer: Balancer, routes: Sequence[ServicePath]) -> list[PathFlow]:
     """Returns one for each Service with more than a probe's path: first those with named URLs, then public ones."""
     public = {rule.service.id for rule in ingress_routes(platform.inventory)}
-    by_service: dict[ObjectId, list[Route]] = defaultdict(list)
+    by_service: dict[ObjectId, list[ServicePath]] = defaultdict(list)
     for route in sorted(routes, key=lambda route: (not route.is_named, route.service.id not in public)):
         has_named = any(other.is_named for other in by_service[route.service.id])
         if route.is_named or (not has_named and (not route.probe or route.path == "/")):

@@ -13,7 +13,7 @@ from sim.history import Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.servers.discovered.container import Container
-from sim.servers.discovered.store import Section
+from sim.servers.discovered.store import TopologySection
 from sim.servers.object_store.client import S3Server
 from sim.servers.object_store.ledger import s3_server
 from sim.stacks.effects import Effect
@@ -35,7 +35,9 @@ def own_name(consent: Consent | None, server: Server) -> str:
 
 
 def object_stores(servers: Iterable[Server]) -> list[Server]:
-    return [server for server in servers if server.store.section is Section.OBJECT_STORE and not server.obstacle]
+    return [
+        server for server in servers if server.store.section is TopologySection.OBJECT_STORE and not server.obstacle
+    ]
 
 
 def try_buckets(platform: Deployed, recorder: Recorder, consent: Consent | None) -> None:

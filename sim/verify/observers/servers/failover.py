@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from sim.clock import Clock
 from sim.errors import SimError
 from sim.history import Outcome
-from sim.manifests.discover.clusters import Cluster, Watcher
+from sim.manifests.discover.clusters import ServerCluster, Watcher
 from sim.servers.discovered.clustering import MonitorState
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
@@ -45,7 +45,7 @@ class Takeover:
     """The wait for a replica to take over from the pod ``primary``. ``check`` raises when the wait is to end."""
 
     platform: Deployed
-    cluster: Cluster
+    cluster: ServerCluster
     primary: str
     check: Callable[[], None]
 

@@ -13,7 +13,7 @@ from sim.cluster.inspection.pod_status import has_ended, is_ending
 from sim.cluster.probing.file_systems import FileSystem, read_file_system
 from sim.cluster.resources import Object, name_of, uid_of
 from sim.errors import SimError, Unreachable
-from sim.manifests.discover.containers import Sources, read_containers
+from sim.manifests.discover.containers import ReferencedObjects, read_containers
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.servers import keeps_hostname, servers_of
@@ -22,7 +22,7 @@ from sim.servers.discovered.persistence import Persistence, RunningPod, expectin
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.mesh import PROXIES
-from sim.verify.cluster.view import Backend, View
+from sim.verify.cluster.view import ServiceBackend, WorkloadView
 from sim.verify.observers.servers.ledgers import access_to, tells_persistence, why_no_login
 
 _MAX_PARALLEL_PODS = 8
@@ -47,23 +47,23 @@ class ServerPod:
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class PersistenceAnswer:
     """What a server has said. ``file_system`` is None where sim has only the pod's spec."""
 
     persistence: Persistence
     file_system: FileSystem | None = None
 
 
-Answers = Mapping[tuple[str, str], Answer | SimError]
+Answers = Mapping[tuple[str, str], PersistenceAnswer | SimError]
 """By ``ServerPod.key``. An error says why there is no answer."""
 
 
-def running_pods(view: View, workload: Workload) -> list[Object]:
+def running_pods(view: WorkloadView, workload: Workload) -> list[Object]:
     """The pods that a drill could still disrupt."""
     return [pod for pod in view.pods(workload) if not has_ended(pod) and not is_ending(pod)]
 
 
-def servers_in(pod: Object, workload: Workload, inventory: Inventory, sources: Sources) -> list[ServerPod]:
+def servers_in(pod: Object, workload: Workload, inventory: Inventory, sources: ReferencedObjects) -> list[ServerPod]:
     """The workload's servers as that pod runs them.
 
     An operator's pods, and those of an update that is held back, differ from the template.
@@ -75,7 +75,7 @@ def servers_in(pod: Object, workload: Workload, inventory: Inventory, sources: S
     return [ServerPod(server, pod, containers.get(name, server.container)) for name, server in servers.items()]
 
 
-def _containers_of(pod: Object, workload: Workload, sources: Sources) -> dict[str, Container]:
+def _containers_of(pod: Object, workload: Workload, sources: ReferencedObjects) -> dict[str, Container]:
     containers = read_containers(workload.namespace, pod["spec"], workload.path, None, sources)
     return {container.name: container for container in containers if container.name not in PROXIES}
 
@@ -100,7 +100,7 @@ def why_not_asked(server: Server, left_out: Mapping[Work, str]) -> str:
 def ask_servers(platform: Deployed, workloads: Sequence[Workload]) -> Answers:
     """Asks every pod of these workloads' servers that sim can log in to. Raises only Stopped."""
     inventory = platform.inventory
-    sources = Sources(inventory.objects)
+    sources = ReferencedObjects(inventory.objects)
     server_pods = [
         server_pod
         for workload in workloads
@@ -114,7 +114,7 @@ def ask_servers(platform: Deployed, workloads: Sequence[Workload]) -> Answers:
     return {server_pod.key: answer for server_pod, answer in zip(server_pods, answers, strict=True)}
 
 
-def _ask(platform: Deployed, server_pod: ServerPod) -> Answer | SimError:
+def _ask(platform: Deployed, server_pod: ServerPod) -> PersistenceAnswer | SimError:
     try:
         persistence = poll(
             partial(_persistence_of, platform, server_pod),
@@ -125,7 +125,7 @@ def _ask(platform: Deployed, server_pod: ServerPod) -> Answer | SimError:
         )
     except SimError as error:
         return error
-    return Answer(persistence, _file_system_of(platform, server_pod, persistence))
+    return PersistenceAnswer(persistence, _file_system_of(platform, server_pod, persistence))
 
 
 def _persistence_of(platform: Deployed, server_pod: ServerPod) -> Persistence:
@@ -135,7 +135,7 @@ def _persistence_of(platform: Deployed, server_pod: ServerPod) -> Persistence:
     address = pod["status"].get("podIP")
     if not address:
         raise Unreachable(f"{name_of(pod)} has no address.")
-    login = platform.replication.login(server, Backend(name_of(pod), address, server.port))
+    login = platform.replication.login(server, ServiceBackend(name_of(pod), address, server.port))
     running_pod = RunningPod(
         hostname=pod["spec"].get("hostname") or name_of(pod),
         address=address,
@@ -152,7 +152,9 @@ def _persistence_of(platform: Deployed, server_pod: ServerPod) -> Persistence:
 
 def _without_config_maps(inventory: Inventory, server_pod: ServerPod) -> Container:
     """The container without the ConfigMaps of the manifests, since those in the cluster may differ."""
-    secrets = Sources({object_id: body for object_id, body in inventory.objects.items() if object_id.kind == "Secret"})
+    secrets = ReferencedObjects(
+        {object_id: body for object_id, body in inventory.objects.items() if object_id.kind == "Secret"}
+    )
     containers = _containers_of(server_pod.pod, server_pod.server.workload, secrets)
     return containers[server_pod.container.name]
 

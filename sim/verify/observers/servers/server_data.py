@@ -17,7 +17,7 @@ from sim.servers.discovered.usage import Backlog, IdSearch, SearchResult
 from sim.servers.discovered.usage_access import Contents, LogLine, PodAccess, UsageAccess
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_access import login_to
-from sim.verify.cluster.view import Backend
+from sim.verify.cluster.view import ServiceBackend
 from sim.verify.observers.servers.ledgers import access_to, why_no_login
 from sim.verify.observers.servers.queues import command_in
 
@@ -58,7 +58,7 @@ def access_to_pod(platform: Deployed, server: Server, pod: Object) -> PodAccess:
     address = pod["status"]["podIP"]
     may_run_commands = platform.cluster.capabilities.may_change_workloads
     return PodAccess(
-        login=platform.replication.login(server, Backend(name_of(pod), address, server.port)),
+        login=platform.replication.login(server, ServiceBackend(name_of(pod), address, server.port)),
         endpoint_at=partial(platform.relay.endpoint, address),
         command=command_in(platform, server, pod) if may_run_commands else None,
         log=partial(recent_log, platform, pod, server.container.name),

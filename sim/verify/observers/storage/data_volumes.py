@@ -8,7 +8,7 @@ from posixpath import basename, dirname
 
 from sim.manifests.discover.model import Workload
 from sim.servers.discovered.container import Container, Mount, text_of
-from sim.servers.discovered.usage import Role
+from sim.servers.discovered.usage import LocationRole
 from sim.support.plain import at, entries
 from sim.verify.events.files import DIRECTORY, DataFiles
 from sim.verify.observers.storage.file_kinds import is_transient_name, is_within, names_data
@@ -25,7 +25,7 @@ def temporary_data_volumes(workload: Workload, snapshot: Snapshot) -> Iterator[D
         sharing = [other for other in workload.containers if other is not container and _mounts(other, mount.volume)]
         # An init container that has left it empty has only set its owner.
         is_handed_over = any(files or not other.init for other in sharing)
-        is_scratch = bool(files) and all(file.role is Role.TRANSIENT for file in files)
+        is_scratch = bool(files) and all(file.role is LocationRole.TRANSIENT for file in files)
         has_database = any(file.database for file in files)  # which is compared with the next pod's
         if not (is_handed_over or is_scratch or has_database):
             yield DataFiles(

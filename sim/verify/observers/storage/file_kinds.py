@@ -10,7 +10,7 @@ from posixpath import basename, dirname, join, splitext
 
 from sim.cluster.inspection.written_files import Listing, WrittenFile
 from sim.servers.discovered.container import Mount
-from sim.servers.discovered.usage import Role
+from sim.servers.discovered.usage import LocationRole
 from sim.verify.observers.storage.pod_files import AppContainer
 
 _SQLITE_HEADER = b"SQLite format 3\0"
@@ -48,7 +48,7 @@ _SHARD = re.compile(r"(?!db$)\w{1,2}")
 """A directory for the files whose hashes begin alike."""
 
 
-class Form(Enum):
+class FileForm(Enum):
     SQLITE = auto()
     STORE = auto()
     """The file, or one of the files, of a database whose entries sim cannot count."""
@@ -62,7 +62,7 @@ class AppFile:
     container: AppContainer
     file: WrittenFile
     volume: Mount | None
-    form: Form
+    form: FileForm
     database: str
 
     @property
@@ -96,7 +96,7 @@ class AppFile:
         return not self.is_upload and bool(_PROGRAM_FILE.search(self.path))
 
     @property
-    def role(self) -> Role:
+    def role(self) -> LocationRole:
         """TRANSIENT for a log, a cache, a session, a temporary file, and what can be derived from other data."""
         path = self.database or self.path
         # The name of an upload is its sender's choice.
@@ -105,11 +105,11 @@ class AppFile:
             words += _words(self.volume.volume)
         is_transient = any(_TRANSIENT_WORD.fullmatch(word) or _DERIVED_WORD.fullmatch(word) for word in words)
         if is_transient or _TRANSIENT_PATH.search(path):
-            return Role.TRANSIENT
+            return LocationRole.TRANSIENT
         if _QUEUE_WORDS.isdisjoint(words):
-            return Role.STORED
+            return LocationRole.STORED
         # The bytes of a finished job stay in a store's files.
-        return Role.TRANSIENT if self.form is Form.STORE else Role.QUEUED
+        return LocationRole.TRANSIENT if self.form is FileForm.STORE else LocationRole.QUEUED
 
     def _parts(self, path: str) -> list[str]:
         """Those below its mount point."""
@@ -125,17 +125,19 @@ def app_files(container: AppContainer, listing: Listing) -> Iterator[AppFile]:
     for file in listing.files:
         part = _PART_OF_SQLITE.fullmatch(file.path)
         if file.path in sqlite:
-            yield AppFile(container, file, volumes[file.mount_point], Form.SQLITE, file.path)
+            yield AppFile(container, file, volumes[file.mount_point], FileForm.SQLITE, file.path)
         elif not (part and part[1] in sqlite):
             store = _store_of(file, stores)
-            yield AppFile(container, file, volumes[file.mount_point], Form.STORE if store else Form.PLAIN, store)
+            yield AppFile(
+                container, file, volumes[file.mount_point], FileForm.STORE if store else FileForm.PLAIN, store
+            )
 
 
-def role_of_table(file: AppFile, table: str) -> Role:
+def role_of_table(file: AppFile, table: str) -> LocationRole:
     words = _words(table)
-    if file.role is Role.TRANSIENT or any(map(_TRANSIENT_WORD.fullmatch, words)):
-        return Role.TRANSIENT
-    return file.role if _QUEUE_WORDS.isdisjoint(words) else Role.QUEUED
+    if file.role is LocationRole.TRANSIENT or any(map(_TRANSIENT_WORD.fullmatch, words)):
+        return LocationRole.TRANSIENT
+    return file.role if _QUEUE_WORDS.isdisjoint(words) else LocationRole.QUEUED
 
 
 def is_transient_name(name: str) -> bool:

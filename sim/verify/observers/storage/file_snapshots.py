@@ -9,10 +9,10 @@ from dataclasses import dataclass, field, replace
 
 from sim.cluster.inspection.written_files import LAYER, Listing
 from sim.errors import RigError
-from sim.servers.discovered.usage import Location, Role
+from sim.servers.discovered.usage import Location, LocationRole
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.files import DATABASE, DIRECTORY, DataFiles
-from sim.verify.observers.storage.file_kinds import AppFile, Form, app_files, is_within
+from sim.verify.observers.storage.file_kinds import AppFile, FileForm, app_files, is_within
 from sim.verify.observers.storage.pod_files import AppContainer
 from sim.verify.observers.storage.sqlite_copies import count_rows, opened_copy
 
@@ -69,7 +69,11 @@ def take_snapshots(
 
 
 def _sqlite_files(snapshot: Snapshot) -> Iterator[AppFile]:
-    return (file for file in snapshot.files.values() if file.form is Form.SQLITE and file.role is not Role.TRANSIENT)
+    return (
+        file
+        for file in snapshot.files.values()
+        if file.form is FileForm.SQLITE and file.role is not LocationRole.TRANSIENT
+    )
 
 
 def successor_of(old: AppContainer, candidates: Sequence[AppContainer]) -> AppContainer | None:
@@ -82,7 +86,7 @@ def data_in(snapshot: Snapshot, stores: Collection[Location]) -> dict[tuple[str,
     """The files that may be data, by kind and name. ``stores``: where a journey's writes have come to rest."""
     grouped: dict[tuple[str, str], list[AppFile]] = defaultdict(list)
     for file in snapshot.files.values():
-        if file.role is Role.TRANSIENT:
+        if file.role is LocationRole.TRANSIENT:
             continue
         if file.database:
             grouped[DATABASE, file.name].append(file)
@@ -153,7 +157,7 @@ def _has_less(directory: str, old: Snapshot, new: Snapshot) -> bool:
 
 def _is_copied_at_start(file: AppFile, old: Snapshot, new: Snapshot) -> bool:
     """Whether it is reference data that every pod gets and none changes. An empty table awaits writes."""
-    if file.form is not Form.SQLITE or file.path not in new.files or not _is_of_the_start(file):
+    if file.form is not FileForm.SQLITE or file.path not in new.files or not _is_of_the_start(file):
         return False
     if file.path not in old.rows:
         return file.file.size_bytes == new.files[file.path].file.size_bytes > _MAX_COUNTED_BYTES

@@ -12,10 +12,10 @@ from posixpath import dirname
 from sim.cluster.inspection.written_files import LAYER, NodeContainer
 from sim.errors import RigError
 from sim.manifests.discover.model import Workload
-from sim.servers.discovered.usage import IdSearch, Location, Role, SearchResult
+from sim.servers.discovered.usage import IdSearch, Location, LocationRole, SearchResult
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.files import DATABASE, DIRECTORY, FILE
-from sim.verify.observers.storage.file_kinds import AppFile, Form, app_files, is_within, role_of_table
+from sim.verify.observers.storage.file_kinds import AppFile, FileForm, app_files, is_within, role_of_table
 from sim.verify.observers.storage.pod_files import app_containers
 from sim.verify.observers.storage.sqlite_copies import opened_copy, rows_of, tables_in
 
@@ -50,14 +50,14 @@ def _fixed_part(name: str) -> str:
 
 def _needs_reading(file: AppFile) -> bool:
     """An image may copy thousands of program files to a volume. Only their names are searched."""
-    return file.file.size_bytes > 0 and not (file.form is Form.PLAIN and file.is_program)
+    return file.file.size_bytes > 0 and not (file.form is FileForm.PLAIN and file.is_program)
 
 
 def _paths_to_read(files: Iterable[AppFile], max_bytes: int) -> dict[NodeContainer, list[str]]:
     """As many as fit: databases first, then the newest, and transient ones last."""
 
     def rank(file: AppFile) -> tuple[bool, bool, int]:
-        return file.role is Role.TRANSIENT, file.form is Form.PLAIN, -file.file.changed_epoch_s
+        return file.role is LocationRole.TRANSIENT, file.form is FileForm.PLAIN, -file.file.changed_epoch_s
 
     paths: dict[NodeContainer, list[str]] = defaultdict(list)
     for file in sorted(filter(_needs_reading, files), key=rank):
@@ -95,9 +95,9 @@ class IdCounter:
     def add(self, file: AppFile, contents: Mapping[str, bytes]) -> None:
         if _needs_reading(file) and file.path not in contents:
             self._note_miss(file)
-        if file.form is Form.PLAIN:
+        if file.form is FileForm.PLAIN:
             self._add_plain_file(file, contents.get(file.path, b""))
-        elif file.form is Form.STORE:
+        elif file.form is FileForm.STORE:
             self._add_part_of_store(file, contents.get(file.path, b""))
         elif file.path in contents:
             try:
@@ -106,17 +106,21 @@ class IdCounter:
                 self._note_miss(file)
 
     def _note_miss(self, file: AppFile) -> None:
-        if self.search.only or file.role is not Role.TRANSIENT:
+        if self.search.only or file.role is not LocationRole.TRANSIENT:
             self.is_complete = False
 
     def _asked_for(self, file: AppFile) -> Sequence[Location]:
         """The locations of ``only`` that it is: itself or its tables, or else the nearest directory above it."""
         only = self.search.only
         itself = [location for location in only if location.kind != DIRECTORY and location.name == file.name]
-        if itself or file.form is not Form.PLAIN:
+        if itself or file.form is not FileForm.PLAIN:
             return itself
         above = (location for location in only if location.kind == DIRECTORY and is_within(file.path, location.name))
-        alike = (location for location in above if (location.role is Role.TRANSIENT) == (file.role is Role.TRANSIENT))
+        alike = (
+            location
+            for location in above
+            if (location.role is LocationRole.TRANSIENT) == (file.role is LocationRole.TRANSIENT)
+        )
         return sorted(alike, key=lambda location: len(location.name))[-1:]
 
     def _add_rows(self, file: AppFile, contents: Mapping[str, bytes]) -> None:

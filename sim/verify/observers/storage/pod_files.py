@@ -11,7 +11,7 @@ from sim.cluster.inspection.pod_status import container_statuses, has_ended, is_
 from sim.cluster.inspection.written_files import LAYER, Listing, NodeContainer
 from sim.cluster.nodes.pods import container_id
 from sim.cluster.resources import Object, name_of, uid_of
-from sim.manifests.discover.containers import Sources, read_containers
+from sim.manifests.discover.containers import ReferencedObjects, read_containers
 from sim.manifests.discover.model import Workload
 from sim.servers.discovered.container import Mount
 from sim.verify.cluster.deployed import Deployed
@@ -73,7 +73,7 @@ def _running_in(pod: Object, names: list[str]) -> Iterator[AppContainer]:
     statuses = {name: status for name, status in container_statuses(pod).items() if "running" in status["state"]}
     conditions = pod["status"].get("conditions", ())
     ready_since = [each["lastTransitionTime"] for each in conditions if (each["type"], each["status"]) == _READY]
-    for container in read_containers("", pod["spec"], (), None, Sources({})):
+    for container in read_containers("", pod["spec"], (), None, ReferencedObjects({})):
         if container.name in names and (status := statuses.get(container.name)):
             times = (status["state"]["running"]["startedAt"], *ready_since)
             yield AppContainer(

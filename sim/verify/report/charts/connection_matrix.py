@@ -11,7 +11,7 @@ from markupsafe import Markup
 from sim.report.charts.isolation import DIFFERENCES, AccessResult, State, state_of
 from sim.report.charts.isolation_matrix import isolation_matrix
 from sim.verify.events.operations import STRANGER
-from sim.verify.report.pictures.connections import Connection
+from sim.verify.report.pictures.connections import ProbedConnection
 
 _MAX_UNMERGED_WORKLOADS = 12
 _MAX_LISTED_ITEMS = 3
@@ -29,7 +29,7 @@ class Matrix:
     columns: Mapping[str, Sequence[str]]
 
 
-def connection_matrix(connections: Sequence[Connection], names: Mapping[str, str]) -> Matrix:
+def connection_matrix(connections: Sequence[ProbedConnection], names: Mapping[str, str]) -> Matrix:
     """Draws the connections. ``names``: the short name of each workload."""
     connections = [_with_short_names(connection, names) for connection in connections]
     sources: dict[str, _Profile] = defaultdict(dict)
@@ -47,7 +47,7 @@ def connection_matrix(connections: Sequence[Connection], names: Mapping[str, str
     )
 
 
-def _with_short_names(connection: Connection, names: Mapping[str, str]) -> Connection:
+def _with_short_names(connection: ProbedConnection, names: Mapping[str, str]) -> ProbedConnection:
     return replace(
         connection,
         source=names.get(connection.source, connection.source),
@@ -55,12 +55,12 @@ def _with_short_names(connection: Connection, names: Mapping[str, str]) -> Conne
     )
 
 
-def _state(connection: Connection) -> State:
+def _state(connection: ProbedConnection) -> State:
     return state_of(documented=connection.expected_open, let_in=connection.is_open)
 
 
 def _cells(
-    connections: Sequence[Connection], rows: Mapping[str, Sequence[str]], columns: Mapping[str, Sequence[str]]
+    connections: Sequence[ProbedConnection], rows: Mapping[str, Sequence[str]], columns: Mapping[str, Sequence[str]]
 ) -> list[AccessResult]:
     """One for each row, column, port and outcome. The unexpected ones come first, and so do their rows."""
     row_of = {name: heading for heading, names in rows.items() for name in names}

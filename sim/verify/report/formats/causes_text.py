@@ -10,7 +10,7 @@ from sim.report.labels import LABELS
 from sim.report.printable import printable
 from sim.result import Result
 from sim.verdict import Status
-from sim.verify.checks.telling_lines import telling_lines
+from sim.verify.checks.log_excerpts import significant_lines
 from sim.verify.report.causes import Cause, advice_of, causes_of, summary_of
 from sim.verify.report.fixes import Fix, FixState
 from sim.verify.report.formats.last_screen import Detail, in_order
@@ -40,9 +40,9 @@ class CausesText(FindingsText):
         for line in chief_evidence(result, _EVIDENCE_LINES):
             self.evidence(line)
 
-    def telling_line(self, result: Result) -> None:
+    def significant_line(self, result: Result) -> None:
         """Adds the one line that says most about a failure."""
-        for line in telling_lines("\n".join(result.facts.quotes or result.evidence), 1):
+        for line in significant_lines("\n".join(result.facts.quotes or result.evidence), 1):
             self.evidence(line)
 
     def untested(self, gap: Gap, detail: Detail) -> None:
@@ -62,9 +62,9 @@ class CausesText(FindingsText):
             if detail >= Detail.EVIDENCE:
                 self.chief_evidence(first)
             elif detail >= Detail.QUOTE:
-                self.telling_line(first)
-        if detail >= Detail.FIX and first.mend:
-            self.add(first.mend, f"  {styled('Try:', 'pass')} ", "    ")
+                self.significant_line(first)
+        if detail >= Detail.FIX and first.fix:
+            self.add(first.fix, f"  {styled('Try:', 'pass')} ", "    ")
 
     def evidence(self, line: str) -> None:
         self.add(line, "    | ", "    |   ", dim=True)

@@ -19,6 +19,7 @@ from sim.verify.earlier_releases import with_facts, with_reasons
 from sim.verify.report.causes import Cause, cause_keys, causes_by_key, causes_of, summary_of
 from sim.verify.report.model import Against, Report
 from sim.verify.report.summary import StepLine, step_lines, verdict_sentence
+from sim.verify.stored_keys import with_field_names, with_stored_keys
 
 JSON_FILE = "verify.json"
 SCHEMA = 1
@@ -135,7 +136,7 @@ def _results_with_causes(report: Report) -> list[dict[str, Any]]:
 
 
 def _result(result: Result) -> dict[str, Any]:
-    fields = asdict(result)
+    fields = with_stored_keys(asdict(result))
     fields["facts"] = result.facts.as_dict()
     fields["beyond_fidelity"] = result.not_checked is not None
     rule = fields.pop("rule")
@@ -166,5 +167,7 @@ def _stored_result(entry: dict[str, Any]) -> Result:
     """Reads a result again, without its numbers. One from an earlier release gets its facts from its sentences."""
     rule = {"name": entry["rule"], "step": entry["step"], "severity": entry["severity"], "title": entry["title"]}
     place = {"file": entry["file"], "line": entry["line"]}
-    result = msgspec.convert({**with_reasons(entry), "rule": rule, "place": place, "numbers": {}}, Result)
+    result = msgspec.convert(
+        {**with_field_names(with_reasons(entry)), "rule": rule, "place": place, "numbers": {}}, Result
+    )
     return result if "facts" in entry else with_facts(result)

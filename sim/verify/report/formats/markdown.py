@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from sim.report.explanation import docs_command
-from sim.report.groups import Alike, Group, alike, grouped, short_name, whose
+from sim.report.groups import Alike, ResultGroup, alike, grouped, short_name, whose
 from sim.report.labels import LABELS, SYMBOLS
 from sim.report.printable import markdown_text, one_line
 from sim.result import Result
@@ -120,7 +120,7 @@ def _gap(gap: Gap) -> str:
         lines += _evidence(row.first)
     if len(rows) > _MAX_ROWS:
         lines.append(f"- and {len(rows) - _MAX_ROWS} more")
-    fixes = dict.fromkeys(row.first.mend for row in rows[:_MAX_ROWS])
+    fixes = dict.fromkeys(row.first.fix for row in rows[:_MAX_ROWS])
     return "\n".join([*lines, *(f"\nTry: {_text(fix)}" for fix in fixes if fix)])
 
 
@@ -184,7 +184,7 @@ def _section(title: str, results: Sequence[Result]) -> Iterator[str]:
         yield "\n".join(_group(group) for group in grouped(results))
 
 
-def _group(group: Group) -> str:
+def _group(group: ResultGroup) -> str:
     rows = alike(group.results, _reason_or_message)
     lines = [f"- {_text(group.title)} ({_code(docs_command(group.rule.name))})"]
     for row in rows[:_MAX_ROWS]:

@@ -8,7 +8,7 @@ from pathlib import Path
 from sim import __version__
 from sim.acceptance import FILE
 from sim.report.explanation import docs_command
-from sim.report.groups import Group, grouped
+from sim.report.groups import ResultGroup, grouped
 from sim.report.labels import LABELS, SYMBOLS
 from sim.report.page import Pages
 from sim.result import Severity, Step
@@ -50,7 +50,7 @@ def render_page(report: Report) -> str:
         causes=[cause for cause in causes if not _is_folded(cause)],
         folded=[cause for cause in causes if _is_folded(cause)],
         expected=expected_causes(report),
-        group_of=Group,
+        group_of=ResultGroup,
         summary_of=summary_of,
         advice_of=advice_of,
         fixes_of=fixes_of,

@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from sim.checks import operations as ledger_ops
 from sim.history import Observation, Outcome
-from sim.report.runbook_sections import Section, events_of
+from sim.report.runbook_sections import RunbookSection, events_of
 from sim.result import Result
 from sim.verdict import Status
 from sim.verify.events import operations as ops
@@ -26,23 +26,25 @@ def as_operation(observation: Observation, *, of_journeys: bool) -> Observation 
     return None if of_journeys and observation.op in ledger_ops.REQUESTED else observation
 
 
-def drill_runbook(report: Report, drill: str, history: Sequence[Observation]) -> list[Section]:
+def drill_runbook(report: Report, drill: str, history: Sequence[Observation]) -> list[RunbookSection]:
     own = [observation for observation in history if observation.scenario == drill]
     has_journeys = any(observation.op == ops.JOURNEY_WRITE for observation in own)
     seen = list(filter(None, (as_operation(observation, of_journeys=has_journeys) for observation in own)))
     results = [result for step in report.steps for result in step.results if result.subject and not result.not_checked]
-    fixes = (f"{result.subject}: {result.mend}" for result in results if result.status is Status.FAIL and result.mend)
+    fixes = (f"{result.subject}: {result.fix}" for result in results if result.status is Status.FAIL and result.fix)
     hit = dict.fromkeys(observation.target for observation in seen if observation.op == ledger_ops.FAULT)
     return [
-        Section("The drill", (f"Verdict: {report.status}.", f"{', '.join(report.paths)}, seed {report.seed}.")),
-        Section("What happened", tuple(events_of(seen))),
-        Section("What users would have seen", tuple(_writes(seen)) or ("No write was sent: sim docs journeys",)),
-        Section(
+        RunbookSection("The drill", (f"Verdict: {report.status}.", f"{', '.join(report.paths)}, seed {report.seed}.")),
+        RunbookSection("What happened", tuple(events_of(seen))),
+        RunbookSection("What users would have seen", tuple(_writes(seen)) or ("No write was sent: sim docs journeys",)),
+        RunbookSection(
             "What to do in production",
             tuple(dict.fromkeys(fixes)) or ("This drill found nothing to change. Watch the recovery:",),
             tuple(command for workload in hit for command in _commands(workload)),
         ),
-        Section("Evidence", tuple(dict.fromkeys(f"{_grade(each)} {each.subject}: {each.message}" for each in results))),
+        RunbookSection(
+            "Evidence", tuple(dict.fromkeys(f"{_grade(each)} {each.subject}: {each.message}" for each in results))
+        ),
     ]
 
 

@@ -13,7 +13,7 @@ from sim.verdict import Status
 from sim.verify.report.causes import Cause, causes_of, expected_causes
 from sim.verify.report.fixes import PATCH_FILE
 from sim.verify.report.formats.last_screen import Detail, Details, Entry, details_that_fit, has_essentials, in_order
-from sim.verify.report.formats.terminal_section import Section
+from sim.verify.report.formats.terminal_section import TerminalSection
 from sim.verify.report.gaps import Gap, Topic, gaps_of, topic_of
 from sim.verify.report.model import Report
 from sim.verify.report.summary import journey_advice
@@ -24,7 +24,7 @@ _MAX_CAUSES_IN_FULL = 6
 _MAX_ACCEPTING_LINES = 3
 
 
-class View:
+class TerminalView:
     """Chooses and arranges the sections. ``command`` verifies the same manifests again; empty if that is not known."""
 
     def __init__(self, columns: int, *, everything: bool, command: str = "") -> None:
@@ -48,14 +48,14 @@ class View:
 
     def notes(self, report: Report) -> str:
         """The notes on the run itself, such as a cluster that was kept. They take no room from the causes."""
-        section = Section(self._columns, everything=True)
+        section = TerminalSection(self._columns, everything=True)
         section.listing("Notes", report.notes)
         return str(section)
 
-    def _section(self) -> Section:
-        return Section(self._columns, everything=self._everything)
+    def _section(self) -> TerminalSection:
+        return TerminalSection(self._columns, everything=self._everything)
 
-    def _all_findings(self, report: Report, causes: Sequence[Cause]) -> Section:
+    def _all_findings(self, report: Report, causes: Sequence[Cause]) -> TerminalSection:
         section = self._section()
         repeats = report.repeat_commands()
         for cause in causes:
@@ -78,7 +78,7 @@ class View:
         section.journey_drafts(report)
         return section
 
-    def _complete_screen(self, report: Report, causes: Sequence[Cause], page: Path) -> Sequence[Section] | None:
+    def _complete_screen(self, report: Report, causes: Sequence[Cause], page: Path) -> Sequence[TerminalSection] | None:
         """The fullest screen that tells everything about each cause and each gap; None if none fits."""
         if len(causes) > _MAX_CAUSES_IN_FULL:
             return None
@@ -101,7 +101,7 @@ class View:
         )
         return next(filter(_fit_on_screen, screens), None)
 
-    def _shortened_screen(self, report: Report, causes: Sequence[Cause], page: Path) -> Sequence[Section]:
+    def _shortened_screen(self, report: Report, causes: Sequence[Cause], page: Path) -> Sequence[TerminalSection]:
         """As much of the causes and gaps as fits beside the verdict, and beside the reason for a PASS."""
         entries = in_order(causes, gaps_of(report))
         reason = self._section()
@@ -110,10 +110,10 @@ class View:
             reason.measurements(report)
         end = self._end(report, causes, page)
 
-        def screen(details: Details, *between: Section) -> Sequence[Section]:
+        def screen(details: Details, *between: TerminalSection) -> Sequence[TerminalSection]:
             return self._entries(report, entries, details), *between, end
 
-        def fitting(*between: Section) -> Details:
+        def fitting(*between: TerminalSection) -> Details:
             return details_that_fit(
                 entries,
                 lambda details: _fit_on_screen(screen(details, *between)),
@@ -124,7 +124,7 @@ class View:
         details = fitting(*usual)
         return screen(details, *usual) if has_essentials(entries, details) else screen(fitting())
 
-    def _space(self, entries: Sequence[Entry]) -> Section:
+    def _space(self, entries: Sequence[Entry]) -> TerminalSection:
         """The empty line after the entries, if there are any."""
         section = self._section()
         if entries:
@@ -133,7 +133,7 @@ class View:
 
     def _entries(
         self, report: Report, entries: Sequence[Entry], details: Details, *, with_evidence: bool = False
-    ) -> Section:
+    ) -> TerminalSection:
         """Each cause and gap in its chosen detail, and those that are left out."""
         section = self._section()
         for rank, detail in sorted(details.items()):
@@ -146,7 +146,7 @@ class View:
         section.left_out([entry for rank, entry in enumerate(entries) if rank not in details], are_all=not details)
         return section
 
-    def _steps(self, report: Report, *, table: bool) -> Section:
+    def _steps(self, report: Report, *, table: bool) -> TerminalSection:
         section = self._section()
         if table:
             section.steps_as_table(report)
@@ -154,7 +154,7 @@ class View:
             section.steps_in_one_line(report)
         return section
 
-    def _end(self, report: Report, causes: Sequence[Cause], page: Path, *, with_scope: bool = False) -> Section:
+    def _end(self, report: Report, causes: Sequence[Cause], page: Path, *, with_scope: bool = False) -> TerminalSection:
         """The verdict, the path of the page and what to do next."""
         section = self._section()
         if self._everything or report.status is Status.UNKNOWN:
@@ -199,9 +199,9 @@ def _git_apply(patch: Path, root: str) -> str:
     return shlex.join(["git", "apply", str(patch)])
 
 
-def _fit_on_screen(sections: Sequence[Section]) -> bool:
+def _fit_on_screen(sections: Sequence[TerminalSection]) -> bool:
     return sum(section.height for section in sections) <= _SCREEN_LINES
 
 
-def _joined(*sections: Section) -> str:
+def _joined(*sections: TerminalSection) -> str:
     return "\n".join(str(section) for section in sections if section.height)

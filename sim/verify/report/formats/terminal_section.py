@@ -30,7 +30,7 @@ from sim.verify.report.gaps import Gap
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import short_names
 from sim.verify.report.summary import NOT_RUN, by_severity, step_lines, verdict_sentence
-from sim.verify.report.time_spent import note_on_lanes, totals_of
+from sim.verify.report.time_spent import note_on_tracks, totals_of
 from sim.verify.report.words import replacement_rows, single_points
 
 _SLOW_RECOVERY_S = 10.0
@@ -38,7 +38,7 @@ _MAX_NAMED_RULES = 3
 """If more rules were not checked for one reason, they are only counted."""
 
 
-class Section(CausesText):
+class TerminalSection(CausesText):
     """Each method adds lines. The view chooses the sections that fit by their ``height``."""
 
     @property
@@ -61,7 +61,7 @@ class Section(CausesText):
         if detail >= Detail.EVIDENCE and (with_evidence or cause.needs_its_quotes):
             self.chief_evidence(cause.results[0])
         elif detail >= Detail.QUOTE and cause.needs_its_quotes:
-            self.telling_line(cause.results[0])
+            self.significant_line(cause.results[0])
         if detail >= Detail.FIX:
             self.fix(advice_of(cause)[0])
         if detail >= Detail.REPEAT:
@@ -121,7 +121,7 @@ class Section(CausesText):
         self.listing("Applications", [_application_line(names[each.subject], each) for each in report.applications])
 
     def time_spent(self, report: Report) -> None:
-        lines = [*map(str, totals_of(report.timeline)), note_on_lanes(report.timeline)]
+        lines = [*map(str, totals_of(report.timeline)), note_on_tracks(report.timeline)]
         self.listing("Time", list(filter(None, lines)))
 
     def journey_drafts(self, report: Report) -> None:

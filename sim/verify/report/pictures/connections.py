@@ -15,14 +15,14 @@ from sim.verdict import Status
 from sim.verify.checks.isolated.connections import ARRIVES, canary_doubt, connection_key
 from sim.verify.checks.subjects import Subjects, is_shared
 from sim.verify.events import operations as ops
-from sim.verify.events.isolation import HostName, Probe
+from sim.verify.events.isolation import ConnectionProbe, HostName
 
 _Edge = tuple[str, str, int]
 """Source, target and port."""
 
 
 @dataclass(frozen=True, slots=True)
-class Connection:
+class ProbedConnection:
     """``is_open``: None if the probe proves nothing. ``why``: where the expectation comes from, or the doubt."""
 
     source: str
@@ -35,12 +35,12 @@ class Connection:
 
 def connections_in(
     observations: Sequence[Observation], inventory: Inventory, results: Sequence[Result]
-) -> tuple[Connection, ...]:
+) -> tuple[ProbedConnection, ...]:
     """Each probe with its expectation: what the policies say, unless a rule forbids it or a variable asks for it."""
     of_step = [observation for observation in observations if observation.scenario == ops.ISOLATED]
     if canary_doubt(of_step):
         return ()
-    probes = Probe.all_in(of_step)
+    probes = ConnectionProbe.all_in(of_step)
     forbidden = _forbidding_rules(results)
     needed = _blocked_variables(of_step, inventory)
     ignored = {} if is_shared(observations) else _foreign_policies(probes, Subjects(inventory))
@@ -73,16 +73,16 @@ def _ports_at(target: Workload, host: HostReference) -> list[int]:
     return [port for port in forwarded or [host.port] if port]
 
 
-def _foreign_policies(probes: Sequence[Probe], subjects: Subjects) -> dict[str, str]:
+def _foreign_policies(probes: Sequence[ConnectionProbe], subjects: Subjects) -> dict[str, str]:
     """Each end of a probe → a policy that also applies to it, and that sim's cluster ignores; empty without one."""
     ends = {end for probe in probes for end in (probe.source, probe.target)}
     return {end: subjects.foreign_policy([end]) for end in ends}
 
 
 def _connection(
-    probe: Probe, forbidden: Mapping[str, str], needed: Mapping[_Edge, str], ignored: Mapping[str, str]
-) -> Connection:
-    connection = partial(Connection, probe.source, probe.target, probe.port)
+    probe: ConnectionProbe, forbidden: Mapping[str, str], needed: Mapping[_Edge, str], ignored: Mapping[str, str]
+) -> ProbedConnection:
+    connection = partial(ProbedConnection, probe.source, probe.target, probe.port)
     if policy := ignored.get(probe.source) or ignored.get(probe.target):
         why = f"{policy} also applies, and this cluster does not enforce it"
         return connection(expected_open=probe.allowed, is_open=None, why=why)
@@ -93,13 +93,13 @@ def _connection(
     return connection(expected_open=probe.allowed, is_open=_is_open(probe), why=_what_policies_say(probe))
 
 
-def _is_open(probe: Probe) -> bool | None:
+def _is_open(probe: ConnectionProbe) -> bool | None:
     if probe.reach in ARRIVES:
         return True
     return False if probe.reach is Reach.DROPPED else None
 
 
-def _what_policies_say(probe: Probe) -> str:
+def _what_policies_say(probe: ConnectionProbe) -> str:
     if probe.admitted_by:
         return f"admitted by {', '.join(probe.admitted_by)}"
     return "no NetworkPolicy blocks it" if probe.allowed else "no NetworkPolicy allows it"

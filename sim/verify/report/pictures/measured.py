@@ -11,14 +11,14 @@ from sim.result import Result
 from sim.verify.checks.survives.attempts import last_attempts
 from sim.verify.report.pictures.blast import Blast, blasts_in
 from sim.verify.report.pictures.climbs import RateCurve, rate_curves_in
-from sim.verify.report.pictures.connections import Connection, connections_in
+from sim.verify.report.pictures.connections import ProbedConnection, connections_in
 from sim.verify.report.pictures.journeys import JourneyPath, journey_paths_in
 from sim.verify.report.pictures.timelines import Timeline, timelines_in
 
 
 @dataclass(frozen=True, slots=True)
 class Measured:
-    connections: tuple[Connection, ...] = ()
+    connections: tuple[ProbedConnection, ...] = ()
     timelines: tuple[Timeline, ...] = ()
     blasts: tuple[Blast, ...] = ()
     journeys: tuple[JourneyPath, ...] = ()

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from sim.manifests.read.values import amount
-from sim.manifests.target.model import ZONE, Placement, Question, Target, workload_of
+from sim.manifests.target.model import ZONE, Placement, SchedulerQuestion, Target, workload_of
 from sim.manifests.target.stripping import Object
 from sim.support.object_id import ObjectId
 from sim.support.plain import at
@@ -75,7 +75,7 @@ def target_picture(description: str, placement: Placement, own: Collection[Objec
     shown = sorted(rows, key=lambda node: -sum(pod.is_own for pod in node.pods))[:_MOST_NODES]
     added = {
         question: max((answer.added_nodes for answer in placement.answers if answer.question is question), default=0)
-        for question in Question
+        for question in SchedulerQuestion
     }
     needs = ", ".join(f"{counted(count, 'node')} {question}" for question, count in added.items() if count)
     return TargetPicture(

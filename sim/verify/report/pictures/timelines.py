@@ -16,9 +16,9 @@ from sim.verify.checks.survives.drill_runs import DrillRun, acknowledged_writes,
 from sim.verify.checks.survives.requests import requests_after_good_baseline
 from sim.verify.checks.survives.turns import Turn, all_needs, services_by_workload, turns_in
 from sim.verify.events import operations as ops
-from sim.verify.events.clients import Request, Stuck
+from sim.verify.events.clients import ServiceRequest, Stuck
 from sim.verify.events.event import copy_of
-from sim.verify.events.pods import Change
+from sim.verify.events.pods import PodTransition
 from sim.verify.events.servers import LedgerRead
 from sim.verify.events.upgrade import DataRead, UpgradeBegan, Upgraded
 
@@ -35,7 +35,7 @@ class Writes:
 
 
 @dataclass(frozen=True, slots=True)
-class Lane:
+class Strip:
     """One workload in one turn. ``without``: what the fault hit instead of it.
 
     ``done``: the operations of the kind ``asked``. ``writes``: None unless a check has counted the lost ones.
@@ -70,10 +70,10 @@ class Lane:
 
 @dataclass(frozen=True, slots=True)
 class Timeline:
-    """``lanes``: the worst first."""
+    """``strips``: the worst first."""
 
     drill: str
-    lanes: tuple[Lane, ...]
+    strips: tuple[Strip, ...]
 
 
 def timelines_in(
@@ -85,21 +85,23 @@ def timelines_in(
     for observation in observations:
         parts[observation.scenario].append(observation)
     needs = all_needs(observations)
-    by_drill: dict[str, list[Lane]] = defaultdict(list)
+    by_drill: dict[str, list[Strip]] = defaultdict(list)
     for turn in turns_in(observations, inventory):
-        by_drill[turn.drill] += _TurnLanes(turn, parts[turn.drill], needs, loss_counts).lanes()
-    by_drill[ops.UPGRADE] += _lanes_of_upgrade(parts[ops.UPGRADE], inventory, loss_counts)
-    return tuple(Timeline(drill, tuple(sorted(lanes, key=_worst_first))) for drill, lanes in by_drill.items() if lanes)
+        by_drill[turn.drill] += _TurnStrips(turn, parts[turn.drill], needs, loss_counts).strips()
+    by_drill[ops.UPGRADE] += _strips_of_upgrade(parts[ops.UPGRADE], inventory, loss_counts)
+    return tuple(
+        Timeline(drill, tuple(sorted(strips, key=_worst_first))) for drill, strips in by_drill.items() if strips
+    )
 
 
-def _worst_first(lane: Lane) -> tuple[int, bool, bool, int, float, str]:
-    lost = len(lane.writes.lost_s) if lane.writes and lane.writes.is_finding else 0
-    has_failed_requests = lane.asked == REQUESTS and lane.failed > 0
-    return -lost, lane.is_back, not has_failed_requests, -lane.failed, -lane.downtime_s, lane.subject
+def _worst_first(strip: Strip) -> tuple[int, bool, bool, int, float, str]:
+    lost = len(strip.writes.lost_s) if strip.writes and strip.writes.is_finding else 0
+    has_failed_requests = strip.asked == REQUESTS and strip.failed > 0
+    return -lost, strip.is_back, not has_failed_requests, -strip.failed, -strip.downtime_s, strip.subject
 
 
-class _TurnLanes:
-    """The lanes of one turn. ``part``: all that its drill has recorded."""
+class _TurnStrips:
+    """The strips of one turn. ``part``: all that its drill has recorded."""
 
     def __init__(
         self,
@@ -121,23 +123,23 @@ class _TurnLanes:
             if drill.took_place
         }
 
-    def lanes(self) -> Iterator[Lane]:
+    def strips(self) -> Iterator[Strip]:
         """Those of the workloads that it hit, of their clients, and of any other that suffered."""
         if not self._drills:
             return
         with_pod_changes = (target for op, target in self._turn.observations if op == ops.POD)
         for subject in sorted({*self._drills, *self._turn.services, *with_pod_changes}):
-            lane = self._lane(subject)
-            has_suffered = lane.failed or lane.restarts_s or not lane.is_back
+            strip = self._strip(subject)
+            has_suffered = strip.failed or strip.restarts_s or not strip.is_back
             if subject in self._drills or self._hit_dependencies(subject) or has_suffered:
-                yield _with_time_origin(self._turn.end.began_s, lane)
+                yield _with_time_origin(self._turn.end.began_s, strip)
 
     def _hit_dependencies(self, subject: str) -> list[str]:
         outages = (outage for outage in self._turn.outages() if outage.target in self._drills)
         held = [outage.target for outage in outages if subject in outage.clients]
         return held or [workload for workload in self._drills if workload in self._needs.get(subject, ())]
 
-    def _lane(self, subject: str) -> Lane:
+    def _strip(self, subject: str) -> Strip:
         turn = self._turn
         drill = self._drills.get(subject)
         without = () if drill else tuple(self._hit_dependencies(subject) or self._drills)
@@ -145,7 +147,7 @@ class _TurnLanes:
         fault_s = min(fault.injection.t_s for fault in faults), max(fault.healing.t_s for fault in faults)
         history = self._histories.get(subject, ())
         asked, done = _operations(history, self._requests(subject))
-        return Lane(
+        return Strip(
             subject=subject,
             fault_s=fault_s,
             end_s=turn.end.t_s,
@@ -153,7 +155,7 @@ class _TurnLanes:
             done=done,
             writes=_writes(subject, history, self._loss_counts),
             restarts_s=self._restarts_s(subject),
-            new_pods_s=tuple(creation.t_s for creation in turn.changes(subject, Change.CREATED)),
+            new_pods_s=tuple(creation.t_s for creation in turn.changes(subject, PodTransition.CREATED)),
             without=without,
             downtime_s=_downtime_s(drill),
             is_back=not turn.of(Stuck, subject) and (drill is None or drill.has_recovered),
@@ -164,13 +166,13 @@ class _TurnLanes:
         """When the first fault began. What fails earlier does not count: a drill may restart pods to prepare it."""
         return min(drill.injection.t_s for drill in self._drills.values())
 
-    def _requests(self, subject: str) -> list[Request]:
+    def _requests(self, subject: str) -> list[ServiceRequest]:
         first_fault_s = self._first_fault_s
         requests = _requests_on_counted_paths(self._turn.all_requests_to(subject), self._turn.fault_s)
         return [request for request in requests if request.is_ok or request.ended_s >= first_fault_s]
 
     def _restarts_s(self, subject: str) -> tuple[float, ...]:
-        restarts = self._turn.changes(subject, Change.RESTARTED)
+        restarts = self._turn.changes(subject, PodTransition.RESTARTED)
         return tuple(restart.t_s for restart in restarts if restart.t_s >= self._first_fault_s)
 
 
@@ -182,9 +184,9 @@ def _downtime_s(drill: DrillRun | None) -> float:
     return outage_s if outage_s and math.isfinite(outage_s) else 0.0
 
 
-def _lanes_of_upgrade(
+def _strips_of_upgrade(
     observations: Sequence[Observation], inventory: Inventory, loss_counts: Sequence[Result]
-) -> Iterator[Lane]:
+) -> Iterator[Strip]:
     began = UpgradeBegan.first_in(observations)
     if began is None:
         return
@@ -193,9 +195,9 @@ def _lanes_of_upgrade(
     for rollout in Upgraded.all_in(observations):
         subject = rollout.target
         services = services_by_workload(inventory).get(subject, ())
-        requests = [request for service in services for request in Request.all_in(histories.get(service, ()))]
+        requests = [request for service in services for request in ServiceRequest.all_in(histories.get(service, ()))]
         asked, done = _operations(histories[subject], _requests_on_counted_paths(requests, began.t_s))
-        lane = Lane(
+        strip = Strip(
             subject=subject,
             fault_s=(began.t_s, rollout.t_s),
             end_s=max([rollout.t_s, *times_s]),
@@ -204,19 +206,19 @@ def _lanes_of_upgrade(
             writes=_writes(subject, histories[subject], loss_counts),
             is_back=rollout.outcome is not Outcome.FAILED,
         )
-        yield _with_time_origin(min([began.t_s, *times_s]), lane)
+        yield _with_time_origin(min([began.t_s, *times_s]), strip)
 
 
-def _requests_on_counted_paths(requests: Sequence[Request], fault_s: float) -> list[Request]:
+def _requests_on_counted_paths(requests: Sequence[ServiceRequest], fault_s: float) -> list[ServiceRequest]:
     """All requests on the paths that the checks count, also those before the fault."""
     routes = {request.route for request in requests_after_good_baseline(requests, fault_s)}
     return [request for request in requests if request.route in routes]
 
 
 def _operations(
-    history: Sequence[Observation], requests: Sequence[Request]
+    history: Sequence[Observation], requests: Sequence[ServiceRequest]
 ) -> tuple[str, tuple[tuple[float, Outcome], ...]]:
-    """What a lane shows, and the time and outcome of each: test writes, or else requests, or else samples."""
+    """What a strip shows, and the time and outcome of each: test writes, or else requests, or else samples."""
     if writes := only(history, ledger_ops.WRITE):
         return WRITES, _times_and_outcomes(writes)
     if requests:
@@ -224,7 +226,7 @@ def _operations(
     return CHECKS, _times_and_outcomes(only(history, ops.SAMPLE))
 
 
-def _times_and_outcomes(operations: Iterable[Observation | Request]) -> tuple[tuple[float, Outcome], ...]:
+def _times_and_outcomes(operations: Iterable[Observation | ServiceRequest]) -> tuple[tuple[float, Outcome], ...]:
     return tuple(sorted((operation.t_s, operation.outcome) for operation in operations))
 
 
@@ -253,19 +255,19 @@ def _last_read(history: Sequence[Observation]) -> set[str] | None:
     return reads[-1] if reads else None
 
 
-def _with_time_origin(origin_s: float, lane: Lane) -> Lane:
-    """The lane with its times counted from ``origin_s``."""
+def _with_time_origin(origin_s: float, strip: Strip) -> Strip:
+    """The strip with its times counted from ``origin_s``."""
 
     def shifted(t_s: float) -> float:
         return max(0.0, t_s - origin_s)
 
-    from_s, to_s = lane.fault_s
+    from_s, to_s = strip.fault_s
     return replace(
-        lane,
+        strip,
         fault_s=(shifted(from_s), shifted(to_s)),
-        end_s=shifted(lane.end_s),
-        done=tuple((shifted(t_s), outcome) for t_s, outcome in lane.done),
-        writes=replace(lane.writes, lost_s=tuple(map(shifted, lane.writes.lost_s))) if lane.writes else None,
-        restarts_s=tuple(map(shifted, lane.restarts_s)),
-        new_pods_s=tuple(map(shifted, lane.new_pods_s)),
+        end_s=shifted(strip.end_s),
+        done=tuple((shifted(t_s), outcome) for t_s, outcome in strip.done),
+        writes=replace(strip.writes, lost_s=tuple(map(shifted, strip.writes.lost_s))) if strip.writes else None,
+        restarts_s=tuple(map(shifted, strip.restarts_s)),
+        new_pods_s=tuple(map(shifted, strip.new_pods_s)),
     )

@@ -9,7 +9,7 @@ from typing import Any
 
 from sim.errors import Refused, RigError
 from sim.servers.ledger_store import LedgerStore
-from sim.servers.protocol import Account, Answer
+from sim.servers.protocol import AccessAnswer, MySqlAccount
 from sim.topology.plan.model import ServerSpec
 from tests.memory.servers.ledger_store import DAMAGE, FakeEntries, FakeLedgerStore
 from tests.memory.servers.model import Model
@@ -165,18 +165,18 @@ class FakeSqlServer:
         self._processes.require(self.name)
         return self._state
 
-    def login(self, user: str, password: str, database: str | None = None) -> Answer:
+    def login(self, user: str, password: str, database: str | None = None) -> AccessAnswer:
         state = self._reached()
         if state.variables.get("skip_grant_tables") == "ON":
-            return Answer(accepted=True, code="0")
+            return AccessAnswer(accepted=True, code="0")
         account = state.accounts.get((user, "%")) or state.accounts.get(("", "%"))
         if account is None or not account.accepts(password):
-            return Answer(accepted=False, code="1045", message=f"Access denied for user '{user}'")
+            return AccessAnswer(accepted=False, code="1045", message=f"Access denied for user '{user}'")
         if database is not None and not any(_covers(target, database) for _, target in account.grants):
-            return Answer(accepted=False, code="1044", message=f"Access denied for user '{user}' to '{database}'")
+            return AccessAnswer(accepted=False, code="1044", message=f"Access denied for user '{user}' to '{database}'")
         if database is not None and database not in state.schemas:
-            return Answer(accepted=False, code="1049", message=f"Unknown database '{database}'")
-        return Answer(accepted=True, code="0")
+            return AccessAnswer(accepted=False, code="1049", message=f"Unknown database '{database}'")
+        return AccessAnswer(accepted=True, code="0")
 
     def session(self, user: str, password: str, database: str) -> FakeSqlSession:
         answer = self.login(user, password, database)
@@ -198,9 +198,9 @@ class FakeSqlServer:
     def schemas(self) -> tuple[str, ...]:
         return tuple(sorted(self._reached().schemas - set(SYSTEM_SCHEMAS)))
 
-    def accounts(self) -> tuple[Account, ...]:
+    def accounts(self) -> tuple[MySqlAccount, ...]:
         known = self._reached().accounts
-        return tuple(Account(user, host, account.plugin) for (user, host), account in sorted(known.items()))
+        return tuple(MySqlAccount(user, host, account.plugin) for (user, host), account in sorted(known.items()))
 
     def grants(self, user: str, host: str = "%") -> tuple[str, ...]:
         account = self._reached().accounts.get((user, host))

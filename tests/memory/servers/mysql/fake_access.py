@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from sim.errors import Refused
-from sim.servers.answers import YES, Answer
+from sim.servers.answers import YES, AccessAnswer
 from sim.servers.mysql.permission_probes import Grant, SqlAttempt
 from tests.memory.servers.mysql.fake import SYSTEM_SCHEMAS, FakeAccount, FakeMySqlState
 from tests.memory.servers.processes import FakeProcesses
@@ -25,10 +25,12 @@ class FakeSqlAccess:
         self._state = state
         self._processes = processes
 
-    def attempts(self, user: str, password: str, schema: str, attempts: Sequence[SqlAttempt]) -> tuple[Answer, ...]:
+    def attempts(
+        self, user: str, password: str, schema: str, attempts: Sequence[SqlAttempt]
+    ) -> tuple[AccessAnswer, ...]:
         account = self._account(user, password)
         if account is None:
-            return (Answer(accepted=False, code=_LOGIN, message=f"Access denied for user '{user}'"),)
+            return (AccessAnswer(accepted=False, code=_LOGIN, message=f"Access denied for user '{user}'"),)
         held = _grants(account)
         everything = self._state.variables.get("skip_grant_tables") == "ON"
         return tuple(
@@ -87,6 +89,6 @@ def _grants(account: FakeAccount) -> list[Grant]:
     return [Grant(privilege.strip(), on) for privileges, on in account.grants for privilege in privileges.split(",")]
 
 
-def _denied(user: str, attempt: SqlAttempt) -> Answer:
+def _denied(user: str, attempt: SqlAttempt) -> AccessAnswer:
     code = _GLOBAL if attempt.on == "*.*" else _ON_SCHEMA
-    return Answer(accepted=False, code=code, message=f"Access denied for user '{user}'")
+    return AccessAnswer(accepted=False, code=code, message=f"Access denied for user '{user}'")

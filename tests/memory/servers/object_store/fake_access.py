@@ -9,7 +9,7 @@ from typing import Any
 from urllib.parse import parse_qs, urlencode, urlsplit
 
 from sim.errors import Refused
-from sim.servers.answers import Answer
+from sim.servers.answers import AccessAnswer
 from sim.servers.object_store.permission_probes import S3Key, StoreAttempt
 from sim.servers.object_store.policies import grantees, own_bucket
 from sim.servers.protocol import ObjectAnswer
@@ -29,10 +29,10 @@ class FakeStoreAccess:
         self._state = state
         self._processes = processes
 
-    def attempt(self, key: S3Key | None, attempt: StoreAttempt, bucket: str, name: str) -> Answer:
+    def attempt(self, key: S3Key | None, attempt: StoreAttempt, bucket: str, name: str) -> AccessAnswer:
         self._processes.require(self.name)
         if key is not None and not self._known(key):
-            return Answer(accepted=False, code="403", message="SignatureDoesNotMatch")
+            return AccessAnswer(accepted=False, code="403", message="SignatureDoesNotMatch")
         return self._done(key.access if key else None, attempt, bucket, name)
 
     def presigned(self, key: S3Key, method: str, bucket: str, name: str, expires_s: int) -> str:
@@ -46,7 +46,7 @@ class FakeStoreAccess:
         signature = _signature(key.secret, method, path, query)
         return f"http://{self.name}{path}?{urlencode({**query, 'X-Amz-Signature': signature})}"
 
-    def follow(self, method: str, url: str, body: bytes = b"") -> Answer:
+    def follow(self, method: str, url: str, body: bytes = b"") -> AccessAnswer:
         self._processes.require(self.name)
         parts = urlsplit(url)
         query = {name: values[0] for name, values in parse_qs(parts.query).items()}
@@ -57,9 +57,9 @@ class FakeStoreAccess:
         access = query["X-Amz-Credential"].partition("/")[0]
         due = _signature(self._state.secret_keys.get(access, ""), method, parts.path, {n: query[n] for n in _SIGNED})
         if self._state.check_signatures and not hmac.compare_digest(due, query["X-Amz-Signature"]):
-            return Answer(accepted=False, code="403", message="SignatureDoesNotMatch")
+            return AccessAnswer(accepted=False, code="403", message="SignatureDoesNotMatch")
         if self._processes.clock.now_s() > float(query["X-Amz-Date"]) + float(query["X-Amz-Expires"]):
-            return Answer(accepted=False, code="403", message="AccessDenied")
+            return AccessAnswer(accepted=False, code="403", message="AccessDenied")
         return self._done(access, attempt, bucket, name)
 
     def policy(self, bucket: str) -> Mapping[str, Any]:
@@ -112,9 +112,9 @@ class FakeStoreAccess:
         own = self._state.owners.get(access or "") == bucket
         return own and action in grantees(own_bucket(bucket), "own")["own"]
 
-    def _done(self, access: str | None, attempt: StoreAttempt, bucket: str, name: str) -> Answer:
+    def _done(self, access: str | None, attempt: StoreAttempt, bucket: str, name: str) -> AccessAnswer:
         if not self._may(access, attempt.action, bucket):
-            return Answer(accepted=False, code="403", message="AccessDenied")
+            return AccessAnswer(accepted=False, code="403", message="AccessDenied")
         match attempt.action:
             case "s3:PutObject":
                 return _said(self._store.put(bucket, name, attempt.body))
@@ -123,13 +123,13 @@ class FakeStoreAccess:
             case "s3:DeleteObject":
                 return _said(self._store.delete(bucket, name))
             case _ if attempt.method == "PUT":
-                return Answer(accepted=False, code="400", message="MalformedPolicy")
+                return AccessAnswer(accepted=False, code="400", message="MalformedPolicy")
             case _:
-                return Answer(accepted=True, code="200")
+                return AccessAnswer(accepted=True, code="200")
 
 
-def _said(answer: ObjectAnswer) -> Answer:
-    return Answer(answer.accepted, str(answer.status), answer.code)
+def _said(answer: ObjectAnswer) -> AccessAnswer:
+    return AccessAnswer(answer.accepted, str(answer.status), answer.code)
 
 
 def _signature(secret: str, method: str, path: str, query: Mapping[str, str]) -> str:

@@ -9,7 +9,7 @@ from typing import Self
 
 from sim.errors import Refused
 from sim.servers.ledger_store import LedgerStore
-from sim.servers.protocol import Answer
+from sim.servers.protocol import AccessAnswer
 from sim.topology.plan.model import ServerSpec
 from tests.memory.servers.ledger_store import FakeEntries, FakeLedgerStore
 from tests.memory.servers.model import Model
@@ -126,16 +126,16 @@ class FakeCacheServer:
         self._processes.require(self.name)
         return self._state
 
-    def authenticate(self, password: str | None) -> Answer:
+    def authenticate(self, password: str | None) -> AccessAnswer:
         state = self._reached()
         expected = state.password
         if state.any_password:
-            return Answer(accepted=True, code="0", message="PONG")
+            return AccessAnswer(accepted=True, code="0", message="PONG")
         if password is None and expected is not None:
-            return Answer(accepted=False, code="NOAUTH", message="Authentication required.")
+            return AccessAnswer(accepted=False, code="NOAUTH", message="Authentication required.")
         if password is not None and password != expected:
-            return Answer(accepted=False, code="WRONGPASS", message="invalid username-password pair")
-        return Answer(accepted=True, code="0", message="PONG")
+            return AccessAnswer(accepted=False, code="WRONGPASS", message="invalid username-password pair")
+        return AccessAnswer(accepted=True, code="0", message="PONG")
 
     def session(self) -> FakeCacheSession:
         return FakeCacheSession(self)

@@ -6,7 +6,7 @@ import fnmatch
 from collections.abc import Mapping, Sequence
 
 from sim.errors import Refused
-from sim.servers.answers import YES, Answer
+from sim.servers.answers import YES, AccessAnswer
 from sim.servers.redis.permission_probes import ON_ALL, CacheAcl
 from tests.memory.servers.processes import FakeProcesses
 from tests.memory.servers.redis.fake import FakeRedisState, FakeRedisUser
@@ -34,13 +34,15 @@ class FakeCacheAccess:
 
     def attempts(
         self, user: str | None, password: str | None, commands: Sequence[tuple[str, ...]]
-    ) -> tuple[Answer, ...]:
+    ) -> tuple[AccessAnswer, ...]:
         known = self._known()
         found = known.get(user or _DEFAULT)
         if password is None and "nopass" not in known[_DEFAULT].flags:
-            return tuple(Answer(accepted=False, code="NOAUTH", message="Authentication required.") for _ in commands)
+            return tuple(
+                AccessAnswer(accepted=False, code="NOAUTH", message="Authentication required.") for _ in commands
+            )
         if found is None or ("nopass" not in found.flags and password is not None and password not in found.passwords):
-            return (Answer(accepted=False, code="WRONGPASS", message="invalid username-password pair"),)
+            return (AccessAnswer(accepted=False, code="WRONGPASS", message="invalid username-password pair"),)
         return tuple(_tried(found, command) for command in commands)
 
     def users(self) -> Mapping[str, CacheAcl]:
@@ -87,20 +89,24 @@ class FakeCacheAccess:
         self._state.any_password = "nopass" in after.flags
 
 
-def _tried(user: FakeRedisUser, command: tuple[str, ...]) -> Answer:
+def _tried(user: FakeRedisUser, command: tuple[str, ...]) -> AccessAnswer:
     word = command[0]
     if not _may_run(user, word):
-        return Answer(accepted=False, code="NOPERM", message=f"no permissions to run the '{word.lower()}' command")
+        return AccessAnswer(
+            accepted=False, code="NOPERM", message=f"no permissions to run the '{word.lower()}' command"
+        )
     if word == "PUBLISH" and "allchannels" not in user.flags:
-        return Answer(accepted=False, code="NOPERM", message="no permissions to access one of the channels")
+        return AccessAnswer(accepted=False, code="NOPERM", message="no permissions to access one of the channels")
     if word == "EVAL" and "'SCAN'" in command[1] and not _may_run(user, "SCAN"):
-        return Answer(accepted=False, code="NOPERM", message="The user executing the script can't run this command")
+        return AccessAnswer(
+            accepted=False, code="NOPERM", message="The user executing the script can't run this command"
+        )
     keys = _keys_of(command)
     patterns = [pattern.removeprefix("~") for pattern in user.keys]
     if any(not any(fnmatch.fnmatchcase(key, pattern) for pattern in patterns) for key in keys):
-        return Answer(accepted=False, code="NOPERM", message="no permissions to access one of the keys")
+        return AccessAnswer(accepted=False, code="NOPERM", message="no permissions to access one of the keys")
     if word in _ON_ALL and "SIM-PROBE" in command:
-        return Answer(accepted=False, code="ERR", message="syntax error")
+        return AccessAnswer(accepted=False, code="ERR", message="syntax error")
     return YES
 
 

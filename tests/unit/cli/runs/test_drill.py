@@ -17,7 +17,7 @@ from sim.cli.runs.drill_view import DrillState, LiveView, PlainView
 from sim.documented.record import Record, ScenarioResult
 from sim.documented.report.runbook import as_html, as_markdown, runbook
 from sim.history import Observation, Outcome
-from sim.report.runbook_sections import Section
+from sim.report.runbook_sections import RunbookSection
 from sim.scenarios import SCENARIOS
 from sim.stacks.server_rows import ServerRow
 from sim.verdict import Fidelity, Status
@@ -151,7 +151,7 @@ def test_runbook_describes_fault_impact_recovery_and_commands() -> None:
     ],
 )
 def test_runbook_keeps_text_as_text_and_commands_as_they_are(text: str, written: str) -> None:
-    page = as_markdown(text, [Section("Evidence", (text,), ("kubectl get pods -l 'a!=b'",))])
+    page = as_markdown(text, [RunbookSection("Evidence", (text,), ("kubectl get pods -l 'a!=b'",))])
     assert page == f"# {written}\n\n## Evidence\n\n- {written}\n\n```sh\nkubectl get pods -l 'a!=b'\n```\n"
 
 

@@ -12,11 +12,11 @@ from sim.cluster.drilled import Undo
 from sim.cluster.ephemeral import preflight
 from sim.cluster.ephemeral.cluster import POD_SECURITY, EphemeralCluster, ephemeral_cluster
 from sim.cluster.ephemeral.removal import HOME_ROLE, remove, remove_dead_runs
-from sim.cluster.ephemeral.site import Site
+from sim.cluster.ephemeral.site import DeploySite
 from sim.cluster.probing.own_pods import ROLE
 from sim.cluster.resources import CONFIG_MAPS, LEASES, NAMESPACES, PODS, VOLUMES, Object, uid_of
 from sim.cluster.shared import lease
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 from sim.errors import BadInput, Refused, RigError
 from sim.stacks.effects import NotAllowed, Stopped
 from tests.unit.samples.api_server_stub import Request
@@ -35,7 +35,7 @@ def cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[StoredC
 
 
 def _deploying(name: str = "shop", labels: dict[str, str] | None = None) -> AbstractContextManager[EphemeralCluster]:
-    return ephemeral_cluster(Site("staging", Limits()), {name: labels or {}}, lambda _: None)
+    return ephemeral_cluster(DeploySite("staging", RunLimits()), {name: labels or {}}, lambda _: None)
 
 
 def _earlier_run(cluster: StoredCluster, name: str = _HOME, **metadata: object) -> Object:
@@ -67,7 +67,7 @@ def test_namespaces_are_removed_after_ctrl_c(cluster: StoredCluster) -> None:
 def test_stopped_run_injects_no_fault_says_why_and_removes_its_namespaces(cluster: StoredCluster) -> None:
     said: list[str] = []
     undo = Undo("web is restarted", "/apis/apps/v1/namespaces/shop/deployments/web", ())
-    with ephemeral_cluster(Site("staging", Limits()), {"shop": {}}, said.append) as deployed:
+    with ephemeral_cluster(DeploySite("staging", RunLimits()), {"shop": {}}, said.append) as deployed:
         deployed.remember(undo)
         deployed.gate.stop("the test says so")
         with pytest.raises(Stopped):

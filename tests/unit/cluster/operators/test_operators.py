@@ -17,7 +17,7 @@ from sim.cluster.operators.kinds import CUSTOM_KINDS, RABBITMQ_CLUSTERS, STAND_I
 from sim.cluster.operators.monitoring import alertmanager_objects, prometheus_objects, server_outcome
 from sim.cluster.operators.objects import secret, secret_values
 from sim.cluster.operators.rabbitmq_objects import GROWN, STARTUP_PATH, rabbitmq_objects
-from sim.cluster.operators.reconciling import Outcome, status_of, with_owner
+from sim.cluster.operators.reconciling import Reconciled, status_of, with_owner
 from sim.cluster.operators.scrape_configuration import Monitored
 from sim.cluster.operators.secret_store import entry_name, generated_values
 from sim.cluster.operators.traefik_routes import Routing, dynamic_configuration, problem_of
@@ -103,7 +103,7 @@ def test_no_field_of_the_rendered_custom_resources_is_ignored() -> None:
 
 def test_status_and_objects_name_the_stand_in_and_what_it_ignores() -> None:
     cluster = _changed(_all("RabbitmqCluster")[0], tls={})
-    outcome = Outcome((), ready=True, message="Fine.")
+    outcome = Reconciled((), ready=True, message="Fine.")
     status = status_of(RABBITMQ_CLUSTERS, cluster, outcome, datetime(2026, 1, 1, tzinfo=UTC))
     assert (
         status["conditions"][0]["message"] == "Fine (sim's stand-in for the RabbitMQ Cluster Operator; it ignores tls)"

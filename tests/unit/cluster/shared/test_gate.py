@@ -25,8 +25,8 @@ from sim.cluster.resources import CLAIMS, DEPLOYMENTS, LEASES, NETWORK_POLICIES,
 from sim.cluster.shared import lease
 from sim.cluster.shared.consent import Consent, ask_consent
 from sim.cluster.shared.gate import Gate
-from sim.cluster.shared.limits import Limits
-from sim.cluster.shared.requests import Target, effect_of
+from sim.cluster.shared.limits import RunLimits
+from sim.cluster.shared.requests import ResourcePath, effect_of
 from sim.documented.kubernetes.shared.leftovers import apply_leftover, as_leftover
 from sim.documented.kubernetes.shared.safeguard import ContextSafeguard
 from sim.errors import BadInput, Refused, RigError, Unreachable
@@ -107,19 +107,19 @@ def test_only_the_gated_client_has_the_means_to_reach_an_api_server() -> None:
 
 def test_changes_need_a_disposable_namespace_and_never_reach_beyond_it(server: ApiServer) -> None:
     everything = _DRILLS | _CHANGES | _ELSEWHERE | _STREAMS
-    assert _sent(server, Gate(_CONSENT, Limits()), everything) == {*_DRILLS, "attach", "portforward"}
-    assert _sent(server, Gate(_DISPOSABLE, Limits()), everything) == {*_DRILLS, *_CHANGES, *_STREAMS}
+    assert _sent(server, Gate(_CONSENT, RunLimits()), everything) == {*_DRILLS, "attach", "portforward"}
+    assert _sent(server, Gate(_DISPOSABLE, RunLimits()), everything) == {*_DRILLS, *_CHANGES, *_STREAMS}
 
 
 def test_a_command_has_the_effect_that_was_declared(server: ApiServer) -> None:
-    gate = Gate(_CONSENT, Limits())
+    gate = Gate(_CONSENT, RunLimits())
     with gate.declaring(Effect.ADDS_TEST_DATA):
         assert "exec" in _sent(server, gate, _STREAMS)
     assert "exec" not in _sent(server, gate, _STREAMS)
 
 
 def test_sim_may_change_what_it_has_created(server: ApiServer) -> None:
-    api = server.api().behind(Gate(_CONSENT, Limits()))
+    api = server.api().behind(Gate(_CONSENT, RunLimits()))
     api.create(NETWORK_POLICIES, {"metadata": named("policy", "shop", "sim-to-canary")})
     api.patch(NETWORK_POLICIES, "shop", "sim-to-canary", {"spec": {"ingress": None}})
     assert [each.method for each in server.requests] == ["POST", "PATCH"]
@@ -127,7 +127,7 @@ def test_sim_may_change_what_it_has_created(server: ApiServer) -> None:
 
 @pytest.mark.parametrize("why", ["the time limit", "its label is gone"])
 def test_after_a_stop_only_a_cleanup_gets_through(server: ApiServer, why: str) -> None:
-    gate = Gate(_CONSENT, Limits(minutes=-1 if "time" in why else 30))
+    gate = Gate(_CONSENT, RunLimits(minutes=-1 if "time" in why else 30))
     if "label" in why:
         gate.stop(why)
     with gate.declaring(Effect.ADDS_TEST_DATA):
@@ -143,7 +143,7 @@ def test_one_ctrl_c_waits_for_the_cleanup(presses: int, finished: bool) -> None:
     done = []
 
     def clean_up() -> None:
-        with Gate(_CONSENT, Limits()).cleaning_up():
+        with Gate(_CONSENT, RunLimits()).cleaning_up():
             for _ in range(presses):
                 signal.raise_signal(signal.SIGINT)
             done.append(True)
@@ -196,7 +196,7 @@ class _Leases:
         return (200, self.lease) if self.lease else (404, {})
 
     def run(self, consent: Consent, work: Callable[[Gate, lease.Hold], object] = lambda *_: None) -> None:
-        gate = Gate(consent, Limits())
+        gate = Gate(consent, RunLimits())
         with lease.holding(self._server.api().behind(gate), gate, consent, self.said.append) as hold:
             work(gate, hold)
 
@@ -341,7 +341,7 @@ def test_an_undo_in_a_lease_cannot_do_more_than_a_drill(server: ApiServer) -> No
     ("container", "effect"), [({"targetContainerName": "db"}, Effect.DISRUPTS_PODS), ({}, Effect.ADDS_TEST_DATA)]
 )
 def test_an_ephemeral_container_disrupts_if_it_sees_anothers_processes(container: dict, effect: Effect) -> None:
-    target = Target.of(PODS.path("shop", "web", "ephemeralcontainers"))
+    target = ResourcePath.of(PODS.path("shop", "web", "ephemeralcontainers"))
     assert effect_of("PATCH", target, {"spec": {"ephemeralContainers": [container]}}) is effect
 
 

@@ -15,10 +15,10 @@ from sim.cluster.drilled import Undo
 from sim.cluster.probing import own_pods
 from sim.cluster.resources import DEPLOYMENTS, LEASES, NAMESPACES, PODS, Object
 from sim.cluster.shared import guarding, lease
-from sim.cluster.shared.cluster import Remit, SharedCluster, shared_cluster
+from sim.cluster.shared.cluster import Authorization, SharedCluster, shared_cluster
 from sim.cluster.shared.consent import ALLOWED, LABEL, Consent
 from sim.cluster.shared.gate import Gate
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 from sim.documented.kubernetes.shared.safeguard import ContextSafeguard
 from sim.errors import Refused, RigError
 from sim.stacks.effects import Stopped
@@ -47,9 +47,9 @@ def said() -> list[str]:
 
 
 def _running(
-    cluster: StoredCluster, said: list[str], consent: Consent = _CONSENT, limits: Limits | None = None
+    cluster: StoredCluster, said: list[str], consent: Consent = _CONSENT, limits: RunLimits | None = None
 ) -> AbstractContextManager[SharedCluster]:
-    return shared_cluster(cluster.api, Remit(consent, (), limits or Limits()), said.append)
+    return shared_cluster(cluster.api, Authorization(consent, (), limits or RunLimits()), said.append)
 
 
 def _lease_of_another(cluster: StoredCluster, **duties: object) -> Object:
@@ -60,7 +60,7 @@ def _lease_of_another(cluster: StoredCluster, **duties: object) -> Object:
 
 def _held(cluster: StoredCluster) -> tuple[Gate, lease.Hold]:
     """With the Lease taken, and no thread that renews it."""
-    gate = Gate(_CONSENT, Limits())
+    gate = Gate(_CONSENT, RunLimits())
     hold = lease.Hold(cluster.api.behind(gate), gate, _CONSENT)
     hold.take("shop", lambda _: None)
     return gate, hold
@@ -131,7 +131,7 @@ def test_sims_pods_run_as_the_given_user_or_else_as_the_one_that_openshift_allot
     allotted = {"openshift.io/sa.scc.uid-range": "1000650000/10000"}
     cluster.objects[NAMESPACES.path("", "shop")]["metadata"]["annotations"] = allotted
     pod = {"metadata": own_pods.named("load", "shop"), "spec": own_pods.pod_spec("python", ["true"])}
-    with _running(cluster, said, limits=Limits(probe_user=given)) as shared:
+    with _running(cluster, said, limits=RunLimits(probe_user=given)) as shared:
         (container,) = shared.create(PODS, pod)["spec"]["containers"]
     assert container["securityContext"]["runAsUser"] == expected
 

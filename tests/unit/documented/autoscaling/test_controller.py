@@ -9,14 +9,26 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from sim.documented.autoscaling.controller import Controller
-from sim.documented.autoscaling.limits import Change
-from sim.documented.autoscaling.model import CPU, MEMORY, Behaviour, Pod, Rules, Spec, Target, Timing, Usage
+from sim.documented.autoscaling.limits import ScaleEvent
+from sim.documented.autoscaling.model import (
+    CPU,
+    MEMORY,
+    Behaviour,
+    Rules,
+    ScaledPod,
+    Spec,
+    Timing,
+    Usage,
+    UtilizationTarget,
+)
 
 _MINUTE = 60.0
 
 
-def _pods(count: int, at_s: float = 0.0) -> list[Pod]:
-    return [Pod(f"pod-{i}", {CPU: 1000, MEMORY: 1000}, started_s=at_s, ready_changed_s=at_s) for i in range(count)]
+def _pods(count: int, at_s: float = 0.0) -> list[ScaledPod]:
+    return [
+        ScaledPod(f"pod-{i}", {CPU: 1000, MEMORY: 1000}, started_s=at_s, ready_changed_s=at_s) for i in range(count)
+    ]
 
 
 def _usage(levels: Sequence[int], now_s: float) -> dict[str, Usage]:
@@ -34,7 +46,9 @@ def _stabilised(recommended: list[tuple[int, float]], current: int, proposed: in
     """The replicas left of a proposal after stabilisation. ``recommended``: earlier (replicas, minutes ago)."""
     behaviour = Behaviour(Rules(up_s, ()), Rules(down_s, ()))
     controller = Controller(Spec(0, 10_000, (), behaviour))
-    controller._recommendations = [Change(10_000 - minutes * _MINUTE, replicas) for replicas, minutes in recommended]
+    controller._recommendations = [
+        ScaleEvent(10_000 - minutes * _MINUTE, replicas) for replicas, minutes in recommended
+    ]
     return controller._stabilised(10_000, current, proposed)
 
 
@@ -74,13 +88,15 @@ def test_without_behaviour_the_default_five_minute_window_applies(
 ) -> None:
     """Cases of ``TestNormalizeDesiredReplicas`` in ``horizontal_test.go``, with a proposal of 3."""
     controller = Controller(Spec(0, 10_000, ()))
-    controller._recommendations = [Change(10_000 - minutes * _MINUTE, replicas) for replicas, minutes in recommended]
+    controller._recommendations = [
+        ScaleEvent(10_000 - minutes * _MINUTE, replicas) for replicas, minutes in recommended
+    ]
     assert controller._stabilised(10_000, 100, 3) == expected
 
 
 def test_metric_that_needs_the_most_replicas_decides() -> None:
     """CPU alone would scale down, memory alone up."""
-    controller = Controller(Spec(1, 10, (Target(CPU, 70), Target(MEMORY, 80))))
+    controller = Controller(Spec(1, 10, (UtilizationTarget(CPU, 70), UtilizationTarget(MEMORY, 80))))
     decision = controller.sync(1000, 3, _pods(3), _using(1000, 3, cpu=100, memory=1000))
     assert (decision.proposed, decision.desired) == (4, 4)
     assert decision.percents == {CPU: 10, MEMORY: 100}
@@ -88,10 +104,10 @@ def test_metric_that_needs_the_most_replicas_decides() -> None:
 
 def test_missing_metric_prevents_scaling_down_but_not_up() -> None:
     """As in ``TestNoScaleDownOneMetricEmpty`` and ``TestScaleUpOneMetricEmpty``."""
-    both = (Target(CPU, 50), Target(MEMORY, 80))
+    both = (UtilizationTarget(CPU, 50), UtilizationTarget(MEMORY, 80))
     down = Controller(Spec(2, 6, both)).sync(1000, 5, _pods(5), {CPU: _usage((100, 300, 500, 250, 250), 1000)})
     assert (down.desired, down.reason) == (5, "FailedGetMetrics")
-    up = Controller(Spec(2, 6, (Target(CPU, 30), both[1]))).sync(
+    up = Controller(Spec(2, 6, (UtilizationTarget(CPU, 30), both[1]))).sync(
         1000, 3, _pods(3), {CPU: _usage((300, 400, 500), 1000)}
     )
     assert up.desired == 4
@@ -99,19 +115,19 @@ def test_missing_metric_prevents_scaling_down_but_not_up() -> None:
 
 
 def test_replicas_stay_the_same_without_any_metric() -> None:
-    decision = Controller(Spec(2, 6, (Target(CPU, 50),))).sync(1000, 4, _pods(4), {})
+    decision = Controller(Spec(2, 6, (UtilizationTarget(CPU, 50),))).sync(1000, 4, _pods(4), {})
     assert (decision.desired, decision.proposed) == (4, None)
 
 
 @pytest.mark.parametrize(("current", "expected"), [(1, 3), (20, 15), (0, 0)])
 def test_minimum_and_maximum_apply_without_metrics(current: int, expected: int) -> None:
     """Zero replicas mean that autoscaling is switched off."""
-    decision = Controller(Spec(3, 15, (Target(CPU, 70),))).sync(1000, current, _pods(current), {})
+    decision = Controller(Spec(3, 15, (UtilizationTarget(CPU, 70),))).sync(1000, current, _pods(current), {})
     assert decision.desired == expected
 
 
 def test_scale_down_waits_five_minutes_and_then_goes_to_the_minimum_at_once() -> None:
-    controller = Controller(Spec(3, 15, (Target(CPU, 70),)))
+    controller = Controller(Spec(3, 15, (UtilizationTarget(CPU, 70),)))
     current, scaled_down_at_s = 12, None
     for now_s in range(1000, 1600, 15):
         decision = controller.sync(now_s, current, _pods(current), _using(now_s, current, cpu=10))
@@ -124,14 +140,14 @@ def test_scale_down_waits_five_minutes_and_then_goes_to_the_minimum_at_once() ->
 
 def test_scaled_timing_shortens_the_stabilisation_window() -> None:
     """Scaled by 20, the window of 300 s lasts 15 s."""
-    controller = Controller(Spec(1, 15, (Target(CPU, 70),)), Timing().scaled(20))
+    controller = Controller(Spec(1, 15, (UtilizationTarget(CPU, 70),)), Timing().scaled(20))
     desired = [controller.sync(s, 6, _pods(6, -1000), _using(s, 6, cpu=10)).desired for s in range(18)]
     assert desired[14] == 6
     assert desired[16] == 1
 
 
 def test_scale_up_without_behaviour_at_most_doubles_per_sync() -> None:
-    controller = Controller(Spec(3, 15, (Target(CPU, 70),)))
+    controller = Controller(Spec(3, 15, (UtilizationTarget(CPU, 70),)))
     current, replicas = 3, []
     for now_s in range(1000, 1075, 15):
         level = 9800 // current  # 9.8 cores in all, shared evenly: 14 pods at 70 %
@@ -145,7 +161,7 @@ def test_scale_up_without_behaviour_at_most_doubles_per_sync() -> None:
 def test_steady_load_settles_within_the_tolerance_or_at_a_bound(
     total: int, start: int, minimum: int, with_behaviour: bool
 ) -> None:
-    spec = Spec(minimum, 15, (Target(CPU, 70),), Behaviour() if with_behaviour else None)
+    spec = Spec(minimum, 15, (UtilizationTarget(CPU, 70),), Behaviour() if with_behaviour else None)
     controller = Controller(spec)
     current, last = max(start, minimum), 0
     for step in range(60):

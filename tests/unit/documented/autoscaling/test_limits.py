@@ -11,8 +11,8 @@ from dataclasses import dataclass
 import pytest
 
 from sim.documented.autoscaling.limits import (
-    Change,
     Log,
+    ScaleEvent,
     down_limit,
     limited_by_behavior,
     limited_without_behavior,
@@ -37,10 +37,10 @@ def _rules(pods: int, pods_period: int, percent: int, percent_period: int, windo
     return Rules(window, tuple(policies))
 
 
-def _spread(changes: tuple[int, ...], period_s: float = 120.0) -> list[Change]:
+def _spread(changes: tuple[int, ...], period_s: float = 120.0) -> list[ScaleEvent]:
     """The changes, spread evenly over the period that ends now."""
     part_s = period_s / len(changes) if changes else 0.0
-    return [Change(_NOW_S - period_s + part_s * (i + 0.5), change) for i, change in enumerate(changes)]
+    return [ScaleEvent(_NOW_S - period_s + part_s * (i + 0.5), change) for i, change in enumerate(changes)]
 
 
 @dataclass(frozen=True, slots=True)

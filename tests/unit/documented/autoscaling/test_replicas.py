@@ -13,7 +13,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sim.documented.autoscaling.model import CPU, MEMORY, MetricUnavailable, Phase, Pod, Target, Timing, Usage
+from sim.documented.autoscaling.model import (
+    CPU,
+    MEMORY,
+    MetricUnavailable,
+    PodPhase,
+    ScaledPod,
+    Timing,
+    Usage,
+    UtilizationTarget,
+)
 from sim.documented.autoscaling.replicas import Grouped, group, propose
 
 _NOW_S = 100_000.0
@@ -40,7 +49,7 @@ class _Case:
     pods: int = 0
 
 
-_PHASES = {"R": Phase.RUNNING, "F": Phase.FAILED, "P": Phase.PENDING}
+_PHASES = {"R": PodPhase.RUNNING, "F": PodPhase.FAILED, "P": PodPhase.PENDING}
 
 _UNEVEN = (400, 200, 310, 290, 302, 298, 301, 299, 300, 300)
 
@@ -107,13 +116,13 @@ _CASES = (
 )
 
 
-def _pods(case: _Case) -> list[Pod]:
+def _pods(case: _Case) -> list[ScaledPod]:
     count = case.pods or max(len(case.ready), len(case.phases), len(case.started_s), len(case.levels))
     return [
-        Pod(
+        ScaledPod(
             name=f"pod-{i}",
             requests_milli={CPU: case.requests[i] if case.requests else 1000},
-            phase=_PHASES[case.phases[i]] if case.phases else Phase.RUNNING,
+            phase=_PHASES[case.phases[i]] if case.phases else PodPhase.RUNNING,
             ready=case.ready[i : i + 1] != "n",
             started_s=case.started_s[i] if case.started_s else 0.0,
             ready_changed_s=case.started_s[i] if case.started_s else 0.0,
@@ -126,34 +135,34 @@ def _pods(case: _Case) -> list[Pod]:
 @pytest.mark.parametrize("case", _CASES, ids=lambda case: case.name)
 def test_proposed_replicas_and_utilisation_match_kubernetes(case: _Case) -> None:
     usage = {f"pod-{i}": Usage(level, _NOW_S, 60.0) for i, level in enumerate(case.levels)}
-    found = propose(case.current, Target(CPU, case.target), _pods(case), usage, timing=_TIMING, now_s=_NOW_S)
+    found = propose(case.current, UtilizationTarget(CPU, case.target), _pods(case), usage, timing=_TIMING, now_s=_NOW_S)
     assert (found.replicas, found.percent) == (case.expected, case.percent)
 
 
 @pytest.mark.parametrize(
     ("pods", "usage", "message"),
     [
-        ([Pod("a", {CPU: 1000})], {}, "no metrics for resource cpu"),
+        ([ScaledPod("a", {CPU: 1000})], {}, "no metrics for resource cpu"),
         ([], {"a": Usage(1, _NOW_S)}, "no pods"),
-        ([Pod("a", {})], {"a": Usage(200, _NOW_S)}, "missing request for cpu"),
-        ([Pod("a", {CPU: 1000})], {"older": Usage(100, _NOW_S)}, "matched known pods"),
-        ([Pod("a", {CPU: 1000}, ready=False)], {"a": Usage(100, _NOW_S)}, "any ready pod"),
+        ([ScaledPod("a", {})], {"a": Usage(200, _NOW_S)}, "missing request for cpu"),
+        ([ScaledPod("a", {CPU: 1000})], {"older": Usage(100, _NOW_S)}, "matched known pods"),
+        ([ScaledPod("a", {CPU: 1000}, ready=False)], {"a": Usage(100, _NOW_S)}, "any ready pod"),
     ],
 )
 def test_missing_pods_requests_or_metrics_raise_instead_of_a_proposal(
-    pods: Sequence[Pod], usage: Mapping[str, Usage], message: str
+    pods: Sequence[ScaledPod], usage: Mapping[str, Usage], message: str
 ) -> None:
     with pytest.raises(MetricUnavailable, match=message):
-        propose(1, Target(CPU, 100), pods, usage, timing=_TIMING, now_s=_NOW_S)
+        propose(1, UtilizationTarget(CPU, 100), pods, usage, timing=_TIMING, now_s=_NOW_S)
 
 
 def _grouped(*, ready: str = "", unready: str = "", missing: str = "") -> Grouped:
     return Grouped(frozenset(ready.split()), frozenset(unready.split()), frozenset(missing.split()))
 
 
-def _pod(started: float | None, changed: float | None, *, ready: bool, phase: Phase = Phase.RUNNING) -> Pod:
+def _pod(started: float | None, changed: float | None, *, ready: bool, phase: PodPhase = PodPhase.RUNNING) -> ScaledPod:
     """``started`` and ``changed`` are seconds before now."""
-    return Pod(
+    return ScaledPod(
         "p",
         {CPU: 1000, MEMORY: 1000},
         phase,
@@ -176,12 +185,12 @@ def _pod(started: float | None, changed: float | None, *, ready: bool, phase: Ph
         ("was ready once", _pod(600, 540, ready=False), Usage(1, 0), CPU, _grouped(ready="p")),
         ("readiness changed at the delay", _pod(600, 590, ready=False), Usage(1, 0), CPU, _grouped(ready="p")),
         ("no metric", _pod(180, 180, ready=True), None, CPU, _grouped(missing="p")),
-        ("pending", _pod(None, None, ready=False, phase=Phase.PENDING), None, CPU, _grouped(unready="p")),
-        ("failed", _pod(180, 180, ready=False, phase=Phase.FAILED), Usage(1, _NOW_S), CPU, _grouped()),
+        ("pending", _pod(None, None, ready=False, phase=PodPhase.PENDING), None, CPU, _grouped(unready="p")),
+        ("failed", _pod(180, 180, ready=False, phase=PodPhase.FAILED), Usage(1, _NOW_S), CPU, _grouped()),
     ],
 )
 def test_pods_are_grouped_by_readiness_and_metric_as_in_kubernetes(
-    name: str, pod: Pod, usage: Usage | None, resource: str, expected: Grouped
+    name: str, pod: ScaledPod, usage: Usage | None, resource: str, expected: Grouped
 ) -> None:
     assert group([pod], {"p": usage} if usage else {}, resource, _TIMING, _NOW_S) == expected, name
 
@@ -189,9 +198,9 @@ def test_pods_are_grouped_by_readiness_and_metric_as_in_kubernetes(
 @given(st.integers(1, 50), st.integers(1, 2000), st.integers(1, 100))
 def test_equal_pods_give_the_documented_formula(replicas: int, level: int, target: int) -> None:
     """ceil(replicas x utilisation / target), unless the utilisation is within a tenth of the target."""
-    pods = [Pod(f"p{i}", {CPU: 1000}) for i in range(replicas)]
+    pods = [ScaledPod(f"p{i}", {CPU: 1000}) for i in range(replicas)]
     usage = {pod.name: Usage(level, _NOW_S) for pod in pods}
-    found = propose(replicas, Target(CPU, target), pods, usage, timing=_TIMING, now_s=_NOW_S)
+    found = propose(replicas, UtilizationTarget(CPU, target), pods, usage, timing=_TIMING, now_s=_NOW_S)
     percent = level * 100 // 1000
     assert found.percent == percent
     if abs(1 - percent / target) <= 0.1:

@@ -11,8 +11,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sim.documented.capacity.findings import Finding, Kind, findings
-from sim.documented.capacity.forecast import Platform
+from sim.documented.capacity.findings import CapacityFinding, CapacityProblem, findings
+from sim.documented.capacity.forecast import CapacityModel
 from sim.documented.capacity.stations import Station, deployments
 from sim.topology.load import load_topology
 from sim.topology.model import EnvironmentName
@@ -31,16 +31,16 @@ _BOUND_S = 1.0
 @functools.cache
 def _platform(
     environment: EnvironmentName = "production", costs: tuple[tuple[str, float], ...] = tuple(_COSTS.items())
-) -> Platform:
-    return Platform(deployments(load_topology(), environment), calibration(dict(costs)))
+) -> CapacityModel:
+    return CapacityModel(deployments(load_topology(), environment), calibration(dict(costs)))
 
 
-def _with_costs(environment: EnvironmentName = "production", **costs: float) -> Platform:
+def _with_costs(environment: EnvironmentName = "production", **costs: float) -> CapacityModel:
     named = {_GATEWAY: "gateway", _PRODUCTS: "products", _DATABASE: "database", _BROKER: "broker"}
     return _platform(environment, tuple((name, costs.get(short, _COSTS[name])) for name, short in named.items()))
 
 
-def _found(platform: Platform, rate_per_s: float) -> Mapping[Kind, Finding]:
+def _found(platform: CapacityModel, rate_per_s: float) -> Mapping[CapacityProblem, CapacityFinding]:
     return {f.kind: f for f in findings(platform, platform.forecast(rate_per_s, _BOUND_S), _BOUND_S)}
 
 
@@ -94,36 +94,36 @@ def test_cluster_cpu_is_the_sum_over_all_pods_even_without_traffic() -> None:
 def test_maximum_of_pods_that_the_bottleneck_never_lets_through_is_reported() -> None:
     """At the database's 500 requests/s, products has five pods of at most twelve."""
     found = _found(_platform(), 300)
-    assert found[Kind.SINGLE].names == (_DATABASE,)
-    assert found[Kind.UNREACHABLE].names == (_PRODUCTS,)
-    assert "of at most 12 pods" in found[Kind.UNREACHABLE].text
-    assert found[Kind.NEVER_ACTS].names == (_GATEWAY,)
+    assert found[CapacityProblem.SINGLE].names == (_DATABASE,)
+    assert found[CapacityProblem.UNREACHABLE].names == (_PRODUCTS,)
+    assert "of at most 12 pods" in found[CapacityProblem.UNREACHABLE].text
+    assert found[CapacityProblem.NEVER_ACTS].names == (_GATEWAY,)
 
 
 def test_maximum_of_pods_that_limits_the_load_is_reported() -> None:
     """The gateway has at most 15 pods of half a core and needs 20 ms for each request."""
     found = _found(_with_costs(gateway=0.02), 300)
-    assert found[Kind.LIMITING].names == (_GATEWAY,)
-    assert "375 requests/s with all its 15 pods" in found[Kind.LIMITING].text
+    assert found[CapacityProblem.LIMITING].names == (_GATEWAY,)
+    assert "375 requests/s with all its 15 pods" in found[CapacityProblem.LIMITING].text
 
 
 def test_cpu_limit_that_slows_down_a_single_request_is_reported() -> None:
     """With a tenth of a core, a request takes ten times as long."""
     platform = _with_costs("development", products=0.2)
-    found = [f for f in findings(platform, platform.forecast(0.1, 0.5), 0.5) if f.kind is Kind.LIMIT]
+    found = [f for f in findings(platform, platform.forecast(0.1, 0.5), 0.5) if f.kind is CapacityProblem.LIMIT]
     assert "500 ms is the objective" in found[0].text
 
 
 def test_services_without_traffic_are_reported_as_such() -> None:
     found = _found(_platform(costs=(*_COSTS.items(), ("payments-service", 0.0))), 300)
-    assert found[Kind.NO_TRAFFIC].names == ("payments-service",)
+    assert found[CapacityProblem.NO_TRAFFIC].names == ("payments-service",)
 
 
 def test_memory_use_that_kills_or_scales_without_load_is_reported() -> None:
     """Above the limit a server is killed; above the target the autoscaler goes to its maximum."""
     topology = load_topology()
-    full = Platform(deployments(topology, "production"), calibration(_COSTS, memory_bytes=950 * 2**20))
-    texts = [f.text for f in findings(full, full.forecast(10, _BOUND_S), _BOUND_S) if f.kind is Kind.MEMORY]
+    full = CapacityModel(deployments(topology, "production"), calibration(_COSTS, memory_bytes=950 * 2**20))
+    texts = [f.text for f in findings(full, full.forecast(10, _BOUND_S), _BOUND_S) if f.kind is CapacityProblem.MEMORY]
     assert any("it is OOMKilled" in text for text in texts)  # a MySQL of 512Mi
     assert any("scales to its maximum without load" in text for text in texts)
     assert full.forecast(10, _BOUND_S).row(_GATEWAY).pods == 15

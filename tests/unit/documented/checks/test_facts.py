@@ -27,7 +27,7 @@ from sim.documented.checks.facts import (
 from sim.errors import Refused, Unreachable
 from sim.history import History, Observation, Outcome, read_history
 from sim.scenario import Evidence, ScenarioContext
-from sim.servers.protocol import Answer
+from sim.servers.protocol import AccessAnswer
 from sim.verdict import Status, failed, passed, unknown
 
 
@@ -134,7 +134,7 @@ def test_excused_difference_is_beyond_fidelity_only_if_all_servers_answered() ->
 def test_observed_value_is_recorded_as_json() -> None:
     """A verdict during the run must use the same data as one from the history file."""
     context = _context()
-    assert ask(context, "op", "a", lambda: (Answer(accepted=True, code="0"), b"x")) is not None
+    assert ask(context, "op", "a", lambda: (AccessAnswer(accepted=True, code="0"), b"x")) is not None
     [seen] = context.history.of("s")
     assert (seen.outcome, seen.detail["value"]) == (
         Outcome.OK,

@@ -7,7 +7,17 @@ from typing import Any
 import pytest
 
 from sim.checks.operations import NAMES, STEP
-from sim.documented.checks.journey import ANY, PROBLEM, AtMost, Contains, Step, SumsTo, filled, found, judge_journey
+from sim.documented.checks.journey import (
+    ANY,
+    PROBLEM,
+    AtMost,
+    Contains,
+    JourneyStep,
+    SumsTo,
+    filled,
+    found,
+    judge_journey,
+)
 from sim.history import Observation, Outcome
 from sim.scenario import Evidence
 from sim.topology.load import load_topology
@@ -15,9 +25,11 @@ from sim.verdict import Status, Verdict
 from tests.memory.images import fake_images
 
 _STEPS = (
-    Step("open", "POST", "/api/sav", 201, "customer", shows={"subject": "{mark}"}, keeps={"ticket": "ticket_id"}),
-    Step("see", "GET", "/api/sav/{ticket}", 200, "customer", shows={"ticket_id": "{ticket}", "messages.#": 1}),
-    Step("refused", "GET", "/api/sav/{ticket}", 404, "other"),
+    JourneyStep(
+        "open", "POST", "/api/sav", 201, "customer", shows={"subject": "{mark}"}, keeps={"ticket": "ticket_id"}
+    ),
+    JourneyStep("see", "GET", "/api/sav/{ticket}", 200, "customer", shows={"ticket_id": "{ticket}", "messages.#": 1}),
+    JourneyStep("refused", "GET", "/api/sav/{ticket}", 404, "other"),
 )
 
 

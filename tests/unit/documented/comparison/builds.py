@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-from sim.documented.comparison.runs import Build, Repeat
+from sim.documented.comparison.runs import ComparedBuild, Repeat
 from sim.documented.record import RECORD_FILE, Record, ScenarioResult
 from sim.engine.host_facts import Host
 from sim.verdict import Fidelity, Status
@@ -37,13 +37,13 @@ def repeat(number: int, numbers: Mapping[str, float], *, verdict: Status = Statu
     return Repeat(Path(f"/nowhere/{number}"), record)
 
 
-def build(name: str, numbers: Sequence[Mapping[str, float]], *, offset_s: float = 0) -> Build:
-    return Build(name, tuple(repeat(i, each, offset_s=offset_s) for i, each in enumerate(numbers)))
+def build(name: str, numbers: Sequence[Mapping[str, float]], *, offset_s: float = 0) -> ComparedBuild:
+    return ComparedBuild(name, tuple(repeat(i, each, offset_s=offset_s) for i, each in enumerate(numbers)))
 
 
 def interleaved_builds(
     count: int, seed: int, *, slower: float = 1.0, sigma: float = 0.06, drift: float = 0.3
-) -> tuple[Build, Build]:
+) -> tuple[ComparedBuild, ComparedBuild]:
     """Interleaved runs of two builds on a machine whose speed drifts; the second one is ``slower`` times slower."""
     rng = random.Random(seed)  # noqa: S311 - repeatable, not secret
     noise: Callable[[], float] = lambda: math.exp(rng.gauss(0, sigma))  # noqa: E731
@@ -63,7 +63,7 @@ def interleaved_builds(
     return before, build("after", [numbers(machine_load, slower) for machine_load in machine_loads], offset_s=30)
 
 
-def write_build(folder: Path, one: Build) -> Path:
+def write_build(folder: Path, one: ComparedBuild) -> Path:
     """Write the build as folders of runs."""
     for each in one.repeats:
         directory = folder / each.record.run_id

@@ -12,7 +12,7 @@ from click.testing import CliRunner, Result
 from sim.checks.statistics import ratios
 from sim.cli.performance.compare import compare_runs
 from sim.documented.comparison.judgement import compare
-from sim.documented.comparison.model import Question
+from sim.documented.comparison.model import ComparisonRequest
 from sim.documented.record import RECORD_FILE
 from sim.documented.report.comparison_page import render_comparison_html
 from sim.errors import BadInput
@@ -67,7 +67,7 @@ def test_html_page_shows_verdict_and_plot_and_escapes_build_names(tmp_path: Path
     assert page.count("<circle") == 3
     before, after = interleaved_builds(2, 1)
     odd = build("<script>alert(1)</script>", [r.record.scenarios[0].numbers for r in before.repeats])
-    assert "<script>" not in render_comparison_html(compare(odd, after, Question()))
+    assert "<script>" not in render_comparison_html(compare(odd, after, ComparisonRequest()))
 
 
 def test_single_run_folders_are_accepted_and_the_latest_link_is_not_counted(tmp_path: Path) -> None:

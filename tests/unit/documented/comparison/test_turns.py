@@ -16,7 +16,7 @@ from sim.cli.performance.compare_builds import is_build, parse_build
 from sim.clock import SteppedClock
 from sim.documented.backends.preparing import StackOptions
 from sim.documented.comparison.judgement import compare
-from sim.documented.comparison.model import Call, Comparison, Question
+from sim.documented.comparison.model import Call, Comparison, ComparisonRequest
 from sim.documented.comparison.runs import interleaved, read_build
 from sim.documented.run.execution import Run
 from sim.documented.run.interleaved_runs import BuildUnderTest, run_interleaved, second_goes_first
@@ -60,7 +60,7 @@ def _compare_interleaved_runs(
         announce=lambda *_: None,
     )
     run_interleaved(run, sides, repeats, lambda *_: None)
-    return compare(read_build(tmp_path / "before"), read_build(tmp_path / "after"), Question()), activated
+    return compare(read_build(tmp_path / "before"), read_build(tmp_path / "after"), ComparisonRequest()), activated
 
 
 def test_slower_build_is_a_regression_and_each_pair_shares_a_seed(tmp_path: Path) -> None:

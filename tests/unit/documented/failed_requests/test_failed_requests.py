@@ -19,7 +19,7 @@ from sim.documented.checks.blast_radius import KINDS
 from sim.documented.failed_requests import collecting
 from sim.documented.failed_requests.access_log import failed_answers, sample_failures
 from sim.documented.failed_requests.evidence import FailedRequest, FailedRequests, Line, as_observation, read_failures
-from sim.documented.failed_requests.monitoring import Watched, signals
+from sim.documented.failed_requests.monitoring import MonitoredPeriod, signals
 from sim.documented.report.failed_requests import readable
 from sim.documented.report.html import render_html
 from sim.documented.run.execution import Run
@@ -160,7 +160,7 @@ _FOUND = FailedRequests("shop/questions", began_s=60.0, first_s=70.0, last_s=80.
 
 
 def _seen(*panels: tuple[tuple[str, Any], Sequence[TimeSeries]], alerts: Any = ()) -> Any:
-    watched = Watched([(*panel, series) for panel, series in panels], alerts, 15.0)
+    watched = MonitoredPeriod([(*panel, series) for panel, series in panels], alerts, 15.0)
     return signals(watched, packaged(), _FOUND, _ZERO_S)
 
 
@@ -208,7 +208,7 @@ def test_the_page_leads_from_a_scenario_to_each_failed_request() -> None:
     line = Line(0.001, HOSTILE, json.dumps({"message": HOSTILE, "level": "error", "path": HOSTILE}))
     kept = FailedRequest(3.0, "GET", HOSTILE, 503, 0.02, HOSTILE, untraced=HOSTILE, lines=(line,))
     failures = replace(_FOUND, scenario=name, kept=(kept,))
-    watched = Watched([(HOSTILE, _PODS[1], [_course(HOSTILE, at_75=0.0)])], (), 15.0)
+    watched = MonitoredPeriod([(HOSTILE, _PODS[1], [_course(HOSTILE, at_75=0.0)])], (), 15.0)
     page = _page(as_observation(9.0, failures), as_observation(9.0, signals(watched, topology, failures, _ZERO_S)))
     parsed = Page(page)
     assert "img" not in parsed.names()

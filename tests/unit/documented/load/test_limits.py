@@ -10,17 +10,17 @@ from sim.checks.statistics.histogram import Latencies, merged
 from sim.cli.performance.load_summary import lines, saturation_note
 from sim.documented.load.journeys import JOURNEYS, MIX
 from sim.documented.load.limits import LoadLimits, judge_load, requests_of
-from sim.load.samples import Kind, LoadReport
+from sim.load.samples import LoadReport, RequestStatistics
 from sim.verdict import Status
 
-_BROWSING = Kind("browse", "products", 5000, 0, Latencies([0.01] * 5000))
+_BROWSING = RequestStatistics("browse", "products", 5000, 0, Latencies([0.01] * 5000))
 
 
-def _checkouts(good: int, errors: int = 0, latency_s: float = 0.05) -> Kind:
-    return Kind("checkout", "orders", good + errors, errors, Latencies([latency_s] * good))
+def _checkouts(good: int, errors: int = 0, latency_s: float = 0.05) -> RequestStatistics:
+    return RequestStatistics("checkout", "orders", good + errors, errors, Latencies([latency_s] * good))
 
 
-def _report(*kinds: Kind, late_s: float = 0.0, cut_short: bool = False) -> LoadReport:
+def _report(*kinds: RequestStatistics, late_s: float = 0.0, cut_short: bool = False) -> LoadReport:
     return LoadReport(
         name="load",
         rate_per_s=100,

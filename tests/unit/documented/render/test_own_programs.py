@@ -17,7 +17,7 @@ from sim.documented.run.selection import applicable
 from sim.documented.servers.planning.connections import service_variables
 from sim.documented.topology.plan.access import broker_users
 from sim.errors import BadInput
-from sim.policies.objects import NAMESPACE_NAME_LABEL, Cluster, Namespace, Pod, Protocol
+from sim.policies.objects import NAMESPACE_NAME_LABEL, Namespace, Pod, PolicyCluster, Protocol
 from sim.policies.verdict import oracle_of
 from sim.scenarios import scenarios_for
 from sim.support.marked_yaml import plain_yaml, read_marked
@@ -176,7 +176,7 @@ def test_policies_follow_from_ports_and_calls(source: str, target: str, port: in
     namespaces = tuple(
         Namespace(name, {NAMESPACE_NAME_LABEL: name}) for name in {pod.namespace for pod in pods.values()}
     )
-    oracle = oracle_of(Cluster(namespaces=namespaces, pods=tuple(pods.values()), policies=PLAN.policies))
+    oracle = oracle_of(PolicyCluster(namespaces=namespaces, pods=tuple(pods.values()), policies=PLAN.policies))
     assert oracle.decide(pods[source].full_name, pods[target].full_name, Protocol.TCP, port).allowed is allowed
 
 

@@ -12,10 +12,9 @@ import click
 import pytest
 
 from sim import __version__
-from sim.documented.comparison.model import Call, Comparison, Question, VerdictChange
-from sim.documented.comparison.runs import Build
+from sim.documented.comparison.model import Call, Comparison, ComparisonRequest, VerdictChange
+from sim.documented.comparison.runs import ComparedBuild
 from sim.documented.record import LeftOut, Record
-from sim.documented.report.audit import WRITERS
 from sim.documented.report.comparison import render_comparison_junit
 from sim.documented.report.run_junit import render_junit
 from sim.manifests.audit import model as audit
@@ -24,8 +23,9 @@ from sim.result import Origin, Place, Rule, Severity, Step, StepRun
 from sim.verdict import Status
 from sim.verify.checks.against import compare_results
 from sim.verify.report.formats import junit, sarif
+from sim.verify.report.formats.audit import WRITERS
 from sim.verify.report.formats.markdown import render_markdown
-from sim.verify.report.formats.terminal import View
+from sim.verify.report.formats.terminal import TerminalView
 from sim.verify.report.model import Against, Report
 from tests.unit.samples.report_sample import sample_record, sample_topology
 
@@ -42,12 +42,13 @@ def _run() -> Record:
 
 def _comparison() -> Comparison:
     verdicts = tuple(VerdictChange(f"failover/{call.name.lower()}", 0, 2, call, "it failed twice") for call in Call)
-    return Comparison(Build("old", ()), Build("new", ()), Question(), False, 0.95, (), verdicts, ())  # noqa: FBT003
+    old, new = ComparedBuild("old", ()), ComparedBuild("new", ())
+    return Comparison(old, new, ComparisonRequest(), False, 0.95, (), verdicts, ())  # noqa: FBT003
 
 
 def _audit() -> audit.Audit:
     broken, likely, fine, unasked = (
-        audit.Rule(name, severity, f"It is {name}", f"Because it is {name}.", f"Change what is {name}.")
+        audit.AuditRule(name, severity, f"It is {name}", f"Because it is {name}.", f"Change what is {name}.")
         for name, severity in (
             ("broken", audit.Severity.ERROR),
             ("likely", audit.Severity.WARNING),
@@ -56,7 +57,7 @@ def _audit() -> audit.Audit:
         )
     )
     findings = (
-        broken.failed("", "a template", place=Place("/charts/my shop/a.yaml", 3), mend="name its chart"),
+        broken.failed("", "a template", place=Place("/charts/my shop/a.yaml", 3), fix="name its chart"),
         broken.failed(_DB, "it has no port", place=Place("k8s/my db.yaml", 7)),
         broken.failed(_WEB, "it may have none", place=Place("k8s/web.yaml", 2), severity=Severity.WARNING),
         likely.failed(_WEB, "it has one replica", place=Place("k8s/web.yaml", 9)),
@@ -101,7 +102,7 @@ _REPORTS: dict[str, Callable[[], str]] = {
     "verify.xml": lambda: junit.render_junit(_verification()),
     "verify.sarif": lambda: sarif.render_sarif(_verification()),
     "verify.md.txt": lambda: render_markdown(_verification()),
-    "verify.txt": lambda: View(100, everything=False).text(_verification(), Path("index.html")),
+    "verify.txt": lambda: TerminalView(100, everything=False).text(_verification(), Path("index.html")),
     "against.xml": lambda: junit.render_junit(_against()),
     "against.sarif": lambda: sarif.render_sarif(_against()),
 }

@@ -14,7 +14,7 @@ from sim.clock import SystemClock
 from sim.documented.backends.preparing import StackOptions
 from sim.documented.run.lanes import Lanes, steps_of
 from sim.documented.run.scenario_runner import ScenarioRunner
-from sim.documented.run.session import Session
+from sim.documented.run.session import StackSession
 from sim.history import History, Outcome
 from sim.scenario import Capability, HostLoad, Scenario, ScenarioContext
 from sim.scenarios import SCENARIOS
@@ -31,10 +31,10 @@ def _scenario(name: str, run: Callable[[ScenarioContext], None] = lambda _: None
     return Scenario(name=name, claim="It holds.", section="8", run=run, judge=lambda _: passed("yes"), **fields)
 
 
-def _session() -> Session:
+def _session() -> StackSession:
     clock = SystemClock()
     stack = fake_stack(packaged(), StackOptions(kinds=frozenset({"redis"})), clock, 1)
-    return Session(ScenarioRunner(packaged(), stack, clock, 1, History(), clock.now_s(), resets=True))
+    return StackSession(ScenarioRunner(packaged(), stack, clock, 1, History(), clock.now_s(), resets=True))
 
 
 def _begun(lanes: Lanes) -> list[str]:

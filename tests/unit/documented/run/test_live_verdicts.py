@@ -23,7 +23,7 @@ from sim.documented.run.live_verdict import LiveVerdict, VerdictUpdate
 from sim.documented.run.pipeline import RunRequest, run_scenarios
 from sim.documented.run.remaining_time import RemainingTime
 from sim.documented.run.scenario_runner import ScenarioRunner
-from sim.documented.run.session import Session
+from sim.documented.run.session import StackSession
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.scenarios import SCENARIOS
@@ -66,21 +66,21 @@ def test_a_verdict_is_on_standard_error_before_the_next_scenario_starts(tmp_path
 def test_a_verdict_does_not_wait_for_other_lanes() -> None:
     shown, waited = threading.Event(), []
     slow = replace(_PING, name="pings/slow", lane="a", run=lambda _: waited.append(shown.wait(_DEADLINE_S)))
-    Session(_runner(), lambda _: shown.set()).run((slow, replace(_PING, lane="b")), Mock())
+    StackSession(_runner(), lambda _: shown.set()).run((slow, replace(_PING, lane="b")), Mock())
     assert waited == [True]
 
 
 def test_where_contention_is_measured_a_live_verdict_takes_no_further_judging() -> None:
     judge, show = Mock(return_value=passed("fine")), Mock()
     runner = replace(_runner(), meter=Mock(since=lambda _: Contention()))
-    Session(runner, show).run((replace(_PING, judge=judge),), Mock())
+    StackSession(runner, show).run((replace(_PING, judge=judge),), Mock())
     assert (judge.call_count, show.call_count, runner.judged) == (1, 1, {})
 
 
 def test_a_reason_is_redacted() -> None:
     runner, shown = _runner(), list[LiveVerdict]()
     secret = next(iter(runner.stack.secrets.values()))
-    Session(runner, shown.append).run((replace(_PING, judge=lambda _: failed(f"rejected {secret}")),), Mock())
+    StackSession(runner, shown.append).run((replace(_PING, judge=lambda _: failed(f"rejected {secret}")),), Mock())
     assert shown[0].reason.startswith("rejected ")
     assert secret not in shown[0].reason
 

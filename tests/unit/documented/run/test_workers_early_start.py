@@ -69,6 +69,6 @@ def test_interrupt_while_a_later_stack_starts_reports_the_scenario_that_began(di
     record = read_record(directory / RECORD_FILE)
     assert (record.interrupted, record.stack) == (True, "fake-1")
     assert [result.verdict for result in record.scenarios] == [Status.UNKNOWN] * 2
-    assert [o.op for o in read_history(directory / HISTORY_FILE)] == ["broke", "mended", RIG_FAULT]
+    assert [o.op for o in read_history(directory / HISTORY_FILE)] == ["broke", "healed", RIG_FAULT]
     assert judge_run(directory, TABLE) == record
     assert not list(directory.glob("history-*"))

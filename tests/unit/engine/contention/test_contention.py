@@ -9,12 +9,12 @@ from dataclasses import replace
 
 import pytest
 
-from sim.engine.contention.attribution import Attribution, Sample
+from sim.engine.contention.attribution import Attribution, HostSample
 from sim.engine.on_host.sampler import OUTSIDE, RUN, SHARED, Accounts, machine_counters, timed_sync_s
 from sim.support.contention import Period
 
 _MIB = 2**20
-_START = Sample(100.0, 2, 0.0, 0.0, 0.0, 0.0, 0, 0.001, {}, {}, ["ours"])
+_START = HostSample(100.0, 2, 0.0, 0.0, 0.0, 0.0, 0, 0.001, {}, {}, ["ours"])
 
 
 def _lost(**counters: object) -> Period:
@@ -94,6 +94,6 @@ def test_a_stack_whose_watchdog_the_run_has_started_is_the_runs() -> None:
 
 @pytest.mark.skipif(sys.platform != "linux", reason="it reads /proc")
 def test_the_samplers_counters_are_those_of_a_sample() -> None:
-    sample = Sample(**machine_counters(), sync_s=timed_sync_s(), cpu_s_of={}, written_bytes_of={}, stacks=[])
+    sample = HostSample(**machine_counters(), sync_s=timed_sync_s(), cpu_s_of={}, written_bytes_of={}, stacks=[])
     assert sample.idle_s > 0
     assert sample.sync_s is not None

@@ -7,7 +7,7 @@ import pytest
 from sim.cluster.documented_images import component_of
 from sim.engine.images.candidate import candidates
 from sim.engine.images.lock import LOCK_FILE, load_lock, parse_lock, with_digests
-from sim.engine.images.resolution import Found
+from sim.engine.images.resolution import PresentImage
 from sim.engine.images.store import LocalImages
 from sim.errors import BadInput
 from sim.topology.software import component_images, software_of
@@ -120,6 +120,6 @@ def test_stored_copy_of_an_image_is_ignored_after_the_user_rebuilt_the_image() -
     (candidate, *_) = candidates(load_lock(), "redis", "shop/kv:1")
     old, new = {"Id": "sha256:old"}, {"Id": "sha256:new"}
     stored = f"{candidate.name}-7.0.15"
-    assert LocalImages({stored: old}).present(candidate) == Found(stored, "sha256:old", "7.0.15")
+    assert LocalImages({stored: old}).present(candidate) == PresentImage(stored, "sha256:old", "7.0.15")
     assert LocalImages({stored: old, "shop/kv:1": old}).present(candidate) is not None
     assert LocalImages({stored: old, "shop/kv:1": new}).present(candidate) is None

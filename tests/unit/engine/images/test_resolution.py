@@ -10,7 +10,13 @@ from sim.engine.images import recipe
 from sim.engine.images.candidate import Candidate, base_key, candidates
 from sim.engine.images.lock import LOCK_FILE, Lock, load_lock, parse_lock, with_digests
 from sim.engine.images.reference import pinned, registry_of, repository_of
-from sim.engine.images.resolution import Found, ImageUnavailableError, eligible_candidates, find_present, obtain_best
+from sim.engine.images.resolution import (
+    ImageUnavailableError,
+    PresentImage,
+    eligible_candidates,
+    find_present,
+    obtain_best,
+)
 from sim.errors import RigError
 from sim.verdict import Fidelity
 
@@ -40,17 +46,17 @@ class ImageSources:
         self.local, self.obtainable, self.pulled_by_others = set(local), set(obtainable), set(pulled_by_others)
         self.tried: list[str] = []
 
-    def present(self, candidate: Candidate) -> Found | None:
-        return Found(candidate.name, "sha256:x", "1.0") if _source(candidate) in self.local else None
+    def present(self, candidate: Candidate) -> PresentImage | None:
+        return PresentImage(candidate.name, "sha256:x", "1.0") if _source(candidate) in self.local else None
 
     def pulled_before(self, candidate: Candidate) -> str | None:
         return "sha256:z" if _source(candidate) in self.pulled_by_others else None
 
-    def obtain(self, candidate: Candidate) -> Found:
+    def obtain(self, candidate: Candidate) -> PresentImage:
         self.tried.append(_source(candidate))
         if _source(candidate) not in self.obtainable:
             raise ImageUnavailableError("not to be had", "its log")
-        return Found(candidate.name, "sha256:y", "2.0")
+        return PresentImage(candidate.name, "sha256:y", "2.0")
 
 
 def test_image_sources_are_tried_in_order_documented_mirrors_recipe_stand_in() -> None:

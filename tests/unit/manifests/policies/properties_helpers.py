@@ -5,7 +5,7 @@ from __future__ import annotations
 from sim.manifests.policies.fields import Field
 from sim.manifests.policies.manifests import read_policy
 from sim.manifests.workloads import read_namespace_object, read_workload
-from sim.policies.objects import Cluster
+from sim.policies.objects import PolicyCluster
 from sim.support.marked_yaml import MarkedDocument
 from tests.unit.samples.policies.policy_random import NODE, Manifest, RandomCluster
 
@@ -15,10 +15,10 @@ def _field(manifest: Manifest, documents: list[MarkedDocument]) -> Field:
     return Field(documents[-1], (), manifest)
 
 
-def cluster_of(random: RandomCluster) -> Cluster:
+def cluster_of(random: RandomCluster) -> PolicyCluster:
     documents: list[MarkedDocument] = []
     namespaces = [read_namespace_object(_field(each, documents)) for each in random.namespaces]
     pods = [read_workload(_field(each, documents), "Pod").pods[0] for each in random.pods]
     policies = [read_policy(_field(each, documents)) for each in random.policies]
     assert not [problem for document in documents for problem in document.problems]
-    return Cluster(tuple(each for each in namespaces if each), tuple(pods), tuple(policies), (NODE,))
+    return PolicyCluster(tuple(each for each in namespaces if each), tuple(pods), tuple(policies), (NODE,))

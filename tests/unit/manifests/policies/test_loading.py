@@ -16,12 +16,12 @@ from sim.documented.render.policies import policy_files
 from sim.errors import BadInput
 from sim.manifests.read import files
 from sim.manifests.read.policies import load_manifests
-from sim.policies.objects import Cluster, Direction, Pod, PodPort, Protocol
+from sim.policies.objects import Direction, Pod, PodPort, PolicyCluster, Protocol
 from sim.topology.load import read_topology_file
 from tests.unit.samples.policies.policy_sample import folder, loaded, namespace, pod, policy
 
 
-def _names(cluster: Cluster) -> list[str]:
+def _names(cluster: PolicyCluster) -> list[str]:
     return [pod.full_name for pod in cluster.pods]
 
 

@@ -17,10 +17,10 @@ from sim.policies.objects import (
     NetworkPolicy,
     Operator,
     Peer,
+    PolicyRule,
     PortRule,
     Protocol,
     Requirement,
-    Rule,
 )
 from tests.unit.samples.policies.policy_refused import REFUSED, with_peer, with_port
 from tests.unit.samples.policies.policy_sample import loaded, policy
@@ -110,9 +110,9 @@ def test_policy_that_uses_every_field_is_read_completely(tmp_path: Path) -> None
             "x",
             LabelSelector.of({"example.com/a": "", "b": "2"}, Requirement("c", Operator.NOT_IN, ("d", "e"))),
             (Direction.INGRESS, Direction.EGRESS),
-            (Rule((Peer(LabelSelector(), LabelSelector.of({"n": "m"})),)),),
+            (PolicyRule((Peer(LabelSelector(), LabelSelector.of({"n": "m"})),)),),
             (
-                Rule(
+                PolicyRule(
                     (Peer(ip_block=IPBlock("2001:db8::/32", ("2001:db8:1::/48",))),),
                     (PortRule(Protocol.SCTP, 1, 2), PortRule(port="http"), PortRule(Protocol.UDP), PortRule()),
                 ),

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from sim.errors import BadInput
-from sim.manifests.policies.loading import Manifests
+from sim.manifests.policies.loading import PolicyManifests
 from sim.manifests.read.policies import load_manifests
 from sim.policies.objects import LabelSelector
 from tests.unit.samples.policies.policy_sample import folder
@@ -39,7 +39,7 @@ def _component(text: str) -> str:
     return f"apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n{text}\n"
 
 
-def _pods(manifests: Manifests) -> dict[str, dict[str, str]]:
+def _pods(manifests: PolicyManifests) -> dict[str, dict[str, str]]:
     return {pod.full_name: dict(pod.labels) for pod in manifests.cluster.pods}
 
 

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from sim.manifests.policies.loading import Manifests
+from sim.manifests.policies.loading import PolicyManifests
 from sim.manifests.read.policies import load_manifests
 
 Manifest = dict[str, Any]
@@ -56,7 +56,7 @@ def folder(root: Path, contents: Mapping[str, str]) -> Path:
     return root
 
 
-def loaded(root: Path, manifests: Iterable[Manifest]) -> Manifests:
+def loaded(root: Path, manifests: Iterable[Manifest]) -> PolicyManifests:
     (root / "manifests.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": list(manifests)}))
     return load_manifests(root)
 

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from sim.documented.topology.plan.draft import Draft, pod_name
+from sim.documented.topology.plan.draft import PlanDraft, pod_name
 from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
 from sim.topology.plan.pod_labels import own_labels
 
 KIND = "static-web"
 
 
-def plan_static_web(draft: Draft) -> tuple[ServerSpec, ...]:
+def plan_static_web(draft: PlanDraft) -> tuple[ServerSpec, ...]:
     documented = draft.topology.servers.get(KIND)
     if documented is None:
         return ()

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from sim.documented.servers.planning.pods import COMPONENTS, build_plan
-from sim.documented.topology.plan.draft import Draft
+from sim.documented.topology.plan.draft import PlanDraft
 from sim.topology.load import load_topology
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import Limits, Plan, ServerKind, ServerSpec
@@ -64,8 +64,10 @@ def plan(
     )
 
 
-def draft(topology: Topology | None = None, *, environment_limits: bool = False, **software: tuple[str, str]) -> Draft:
-    return Draft(topology or packaged(), "development", images(**software), SUBNET, environment_limits)
+def draft(
+    topology: Topology | None = None, *, environment_limits: bool = False, **software: tuple[str, str]
+) -> PlanDraft:
+    return PlanDraft(topology or packaged(), "development", images(**software), SUBNET, environment_limits)
 
 
 def edited(**parts: Mapping[str, Any]) -> Topology:

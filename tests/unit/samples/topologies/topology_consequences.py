@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from sim.documented.capacity import scaling
 from sim.documented.capacity.calibration import default_calibration
-from sim.documented.capacity.forecast import Platform
+from sim.documented.capacity.forecast import CapacityModel
 from sim.documented.capacity.stations import deployments
 from sim.documented.record import ContradictionRow
 from sim.documented.render.compose import render_compose
@@ -38,7 +38,7 @@ def derive_everything(topology: Topology) -> None:
     # A result that an earlier test left in the cache would be returned without reading the autoscaler's fields.
     scaling._settled.cache_clear()
     for environment in topology.environments:
-        Platform(deployments(topology, environment), default_calibration()).forecast(100, 1.0)
+        CapacityModel(deployments(topology, environment), default_calibration()).forecast(100, 1.0)
     for contradiction in topology.contradictions:
         ContradictionRow.of(contradiction)
     no_observations = Evidence((), topology, "development", fake_images(topology))

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim.cluster.api import Answer
+from sim.cluster.api import ApiResponse
 from sim.cluster.cache import Store
 from sim.cluster.drilled import ON_EXISTING_WORKLOADS, ON_OWN_CLUSTER, Capabilities, Provided
 from sim.cluster.resources import PODS, Resource
@@ -17,7 +17,7 @@ from sim.history import History
 from sim.stacks.effects import Effect, Stopped
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.cluster.view import CONTROLLERS, View
+from sim.verify.cluster.view import CONTROLLERS, WorkloadView
 from tests.unit.samples.verifications.verify_live_sample import Object, inventory_of
 
 NODE = "node-1"
@@ -89,17 +89,19 @@ class Sample:
             each.id: dict.fromkeys((one.name for one in each.containers), Provided()) for each in inventory.workloads
         }
         recorder = Recorder(History(), self.time, 0.0)
-        return Deployed(itself, itself, View(itself), recorder, inventory, provided, lambda _: None, self.notes.append)
+        return Deployed(
+            itself, itself, WorkloadView(itself), recorder, inventory, provided, lambda _: None, self.notes.append
+        )
 
     @property
     def api(self) -> Sample:
         return self
 
-    def request(self, method: str, path: str, body: Any = None, **_options: object) -> Answer:
+    def request(self, method: str, path: str, body: Any = None, **_options: object) -> ApiResponse:
         if method != "GET":
             self.raise_if_stopped()
         self.sent.append((method, path))
-        return Answer(self.answer(method, path, body), {})
+        return ApiResponse(self.answer(method, path, body), {})
 
     def patch(self, resource: Resource, namespace: str, name: str, change: Object) -> None:
         self.request("PATCH", resource.path(namespace, name), change)

@@ -9,7 +9,7 @@ from typing import Any
 from sim.checks import operations as ledger
 from sim.history import Observation
 from sim.result import Step, StepRun
-from sim.verify.checks.judge import Evidence, judge_step
+from sim.verify.checks.judge import VerifyEvidence, judge_step
 from sim.verify.events import operations as ops
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import workload_rows
@@ -49,7 +49,7 @@ class Shop:
         self.inventory = inventory_of(gateway, self.cache, *self.databases, *self.programs, *self.services, *behind)
 
     def report(self, *history: Observation) -> Report:
-        evidence = Evidence(history, self.inventory, None)
+        evidence = VerifyEvidence(history, self.inventory, None)
         runs = [StepRun(step, tuple(judge_step(step, _STEPS, evidence, finished=True))) for step in _STEPS]
         heading = Report(("k8s",), "today", workload_rows=workload_rows(self.inventory))
         return Saved(heading, (), (), date(2026, 1, 1), None).report(runs, evidence)

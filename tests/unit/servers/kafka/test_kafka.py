@@ -146,7 +146,7 @@ def test_only_a_crash_may_take_the_time_of_an_election(is_killed, gap_s, outcome
 
     assert outcomes(results, "service-interrupted") == [(outcome, "kafka")]
     if outcome != "PASS" and gap_s == 10:
-        assert "min.insync.replicas=3" in results[-1].mend
+        assert "min.insync.replicas=3" in results[-1].fix
 
 
 @pytest.mark.parametrize(

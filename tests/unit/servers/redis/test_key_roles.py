@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.servers.discovered.usage import Role
+from sim.servers.discovered.usage import LocationRole
 from sim.servers.redis.discovered.key_roles import pattern_of, role_of, role_of_job
 
 
@@ -35,17 +35,17 @@ def test_keys_of_one_sort_share_a_name_without_their_ids(key: str, pattern: str)
     ("role", "keys"),
     [
         (
-            Role.STORED,
+            LocationRole.STORED,
             "list=done list=orders list=jobs:done hash=job:7 set=orders:processing string=blog:1 list=catalog",
         ),
-        (Role.QUEUED, "list=jobs list=queue:default list=rq:queue:high zset=rq:failed:high"),
-        (Role.QUEUED, "list=resque:queue:mail list=bull:mail:wait"),
-        (Role.DELAYED, "zset=retry zset=app_queues:default:delayed"),
-        (Role.IN_FLIGHT, "hash=unacked list=jobs:processing zset=rq:wip:high zset=app_queues:default:reserved"),
-        (Role.TRANSIENT, "list=audit-log hash=session:7 stream=bull:mail:events string=celery-task-meta-7"),
+        (LocationRole.QUEUED, "list=jobs list=queue:default list=rq:queue:high zset=rq:failed:high"),
+        (LocationRole.QUEUED, "list=resque:queue:mail list=bull:mail:wait"),
+        (LocationRole.DELAYED, "zset=retry zset=app_queues:default:delayed"),
+        (LocationRole.IN_FLIGHT, "hash=unacked list=jobs:processing zset=rq:wip:high zset=app_queues:default:reserved"),
+        (LocationRole.TRANSIENT, "list=audit-log hash=session:7 stream=bull:mail:events string=celery-task-meta-7"),
     ],
 )
-def test_a_key_has_the_role_that_its_name_and_type_suggest(role: Role, keys: str) -> None:
+def test_a_key_has_the_role_that_its_name_and_type_suggest(role: LocationRole, keys: str) -> None:
     pairs = [typed.split("=") for typed in keys.split()]
     assert [key for key_type, key in pairs if role_of(key, key_type, expires=False) is not role] == []
 
@@ -53,12 +53,12 @@ def test_a_key_has_the_role_that_its_name_and_type_suggest(role: Role, keys: str
 @pytest.mark.parametrize(
     ("fields", "role"),
     [
-        ("", Role.QUEUED),
-        ("processedOn", Role.IN_FLIGHT),
-        ("processedOn finishedOn failedReason", Role.QUEUED),
-        ("processedOn finishedOn failedReason returnvalue", Role.TRANSIENT),
+        ("", LocationRole.QUEUED),
+        ("processedOn", LocationRole.IN_FLIGHT),
+        ("processedOn finishedOn failedReason", LocationRole.QUEUED),
+        ("processedOn finishedOn failedReason returnvalue", LocationRole.TRANSIENT),
     ],
 )
-def test_a_job_of_bullmq_has_the_role_of_its_progress(fields: str, role: Role) -> None:
+def test_a_job_of_bullmq_has_the_role_of_its_progress(fields: str, role: LocationRole) -> None:
     names = f"data opts timestamp {fields}".encode().split()
     assert role_of_job("app:mail:7", dict.fromkeys(names, b"")) is role

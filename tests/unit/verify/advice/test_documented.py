@@ -45,7 +45,7 @@ def test_the_advice_of_step_2(case: Difference, tmp_path: Path) -> None:
     for change in case.weaken:
         change(objects)
     before = _findings(objects, case.about, tmp_path)
-    advice = next(result.mend for result in before if result.rule.name == case.rule)
+    advice = next(result.fix for result in before if result.rule.name == case.rule)
     assert_says(advice, case.words)
     for change in case.follow:
         change(objects)

@@ -82,7 +82,7 @@ def test_the_advice_of_step_1(case: Case, tmp_path: Path) -> None:
     before = step_1(tmp_path, case.manifests, case.old)
     findings = [result for result in before if result.rule.name == case.rule]
     assert findings
-    advice = next((result for result in findings if case.name in result.message), findings[0]).mend
+    advice = next((result for result in findings if case.name in result.message), findings[0]).fix
     assert_fits(case, advice)
     for words, edits in case.ways.items():
         after = step_1(tmp_path, edited(case.manifests, edits), case.old)
@@ -103,12 +103,12 @@ def test_the_advice_of_a_drill(history: list[Observation], case: Case, tmp_path:
     inventory = reduced(inventory_in(tmp_path, case.manifests), Places())
     results = (*judge_survives(history, inventory), *judge_files(history, inventory))
     (finding,) = (result for result in results if result.rule.name == case.rule and result.status is Status.FAIL)
-    _follow_measured_advice(case, finding.mend, tmp_path)
+    _follow_measured_advice(case, finding.fix, tmp_path)
 
 
 @pytest.mark.parametrize("case", GENERAL_CASES, ids=str)
 def test_the_general_advice_of_a_measured_rule(case: Case, tmp_path: Path) -> None:
-    _follow_measured_advice(case, rules_by_name()[case.rule].mend, tmp_path)
+    _follow_measured_advice(case, rules_by_name()[case.rule].fix, tmp_path)
 
 
 @pytest.mark.parametrize("case", _REPOSITORY_CASES, ids=[case[2] for case in _REPOSITORY_CASES])

@@ -9,7 +9,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from sim.servers.discovered.usage import Location, Role
+from sim.servers.discovered.usage import Location, LocationRole
 from sim.support.redaction import GATE
 from sim.verify.checks.basis import applications_in
 from sim.verify.checks.coverage import Covered, coverage_of, covered_in, summed
@@ -18,7 +18,7 @@ from sim.verify.events.journeys import DataPlace
 from sim.verify.report.formats.document import render_json
 from sim.verify.report.formats.markdown import render_markdown
 from sim.verify.report.formats.page import render_page
-from sim.verify.report.formats.terminal import View
+from sim.verify.report.formats.terminal import TerminalView
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.measured import measured_in
 from sim.verify.report.redacted_paths import with_redacted_paths
@@ -30,8 +30,8 @@ WORKER, CLOCK, REDIS = deployment("worker"), deployment("clock"), deployment("re
 HTTP, GRPC = service("web", 80), made("Service", "grpc", spec=service("web", 50051)["spec"])
 PEERS = made("Service", "peers", spec=service("web", 7946)["spec"] | {"clusterIP": "None"})
 SHOP = inventory_of(WEB, WORKER, CLOCK, REDIS, HTTP, GRPC, PEERS)
-JOBS = asdict(DataPlace(subject(REDIS), Location("list", "jobs", Role.QUEUED)))
-ORDERS = asdict(DataPlace(subject(REDIS), Location("keys", "order:*", Role.STORED)))
+JOBS = asdict(DataPlace(subject(REDIS), Location("list", "jobs", LocationRole.QUEUED)))
+ORDERS = asdict(DataPlace(subject(REDIS), Location("keys", "order:*", LocationRole.STORED)))
 
 
 def started(*workloads, **detail):
@@ -121,7 +121,7 @@ def report_of(*history) -> Report:
 def test_every_format_says_which_applications_showed_no_work() -> None:
     report = report_of(*started(WEB, WORKER, CLOCK), get("/", 302), connected(WORKER))
     assert " Not tested: web only redirected; clock only started." in verdict_sentence(report)
-    everything = View(200, everything=True).text(report, Path("index.html"))
+    everything = TerminalView(200, everything=True).text(report, Path("index.html"))
     assert all("it logged in to redis" in text for text in (everything, render_markdown(report), render_page(report)))
     coverage = json.loads(render_json(report, Path()))["coverage"]
     assert (coverage["own_programs"], coverage["tested_applications"]) == (3, 1)

@@ -17,7 +17,7 @@ from sim.errors import RigError
 from sim.history import Outcome
 from sim.not_checked import REASONS, NotChecked
 from sim.result import Step
-from sim.verify.checks.judge import Evidence
+from sim.verify.checks.judge import VerifyEvidence
 from sim.verify.events import operations as ops
 from sim.verify.saved.inventory import Places, reduced
 from sim.verify.steps import table as steps
@@ -56,7 +56,7 @@ def verify(tmp_path, monkeypatch):
     def run(objects, history, *options, error=None):
         def observe(context):
             inventory = reduced(context.inventory, Places(context.inventory.locator))
-            context.state.evidence = lambda: Evidence(history, inventory, None)
+            context.state.evidence = lambda: VerifyEvidence(history, inventory, None)
             if error:
                 raise error
             return ()

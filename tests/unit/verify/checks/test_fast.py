@@ -83,7 +83,7 @@ def test_only_what_can_run_more_pods_is_told_to(image: str, can_scale: bool) -> 
     history = [seen(ops.HTTP_LOAD, web, **_STEADY | {"p99_s": 0.06})]
     results = judge_fast(history, inventory_of(deployment("web", image), web))
     (slow,) = (result for result in results if result.status is Status.FAIL)
-    assert ("add replicas" in slow.mend) is can_scale
+    assert ("add replicas" in slow.fix) is can_scale
 
 
 def test_the_most_specific_objective_of_the_project_counts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -166,7 +166,7 @@ def test_an_unreachable_host_is_an_error_only_if_the_manifests_are_surely_at_fau
     inventory = inventory_of(web, deployment("db"), cache, *services)
     (result,) = judge_needs([CANARY, host_name(web, resolved, "refused", **detail)], inventory)
     assert outcomes([result], "host-unreachable") == [(outcome, "web")]
-    assert words in f"{result.message} {result.mend}"
+    assert words in f"{result.message} {result.fix}"
 
 
 def test_a_host_outside_the_cluster_is_not_checked() -> None:

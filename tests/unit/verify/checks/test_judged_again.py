@@ -17,7 +17,7 @@ from sim.cli.verify.command import verify_manifests
 from sim.errors import BadInput
 from sim.history import Outcome
 from sim.result import Step
-from sim.verify.checks.judge import Evidence
+from sim.verify.checks.judge import VerifyEvidence
 from sim.verify.context import Verification
 from sim.verify.events import operations as ops
 from sim.verify.saved.inventory import Places, reduced
@@ -46,7 +46,9 @@ def _with_a_history(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
     def observe(context: Verification) -> tuple[()]:
         inventory = reduced(context.inventory, Places(context.inventory.locator))
-        context.state.evidence = context.state.evidence or (lambda: Evidence(history, inventory, context.topology))
+        context.state.evidence = context.state.evidence or (
+            lambda: VerifyEvidence(history, inventory, context.topology)
+        )
         return ()
 
     monkeypatch.chdir(tmp_path)

@@ -9,11 +9,11 @@ import pytest
 from sim.facts import Facts
 from sim.faults.table import DRILL_FAULTS, kind_of
 from sim.result import Rule, Severity, Step
-from sim.verify.checks.judge import Evidence
+from sim.verify.checks.judge import VerifyEvidence
 from sim.verify.checks.repeats import DRILLS_OF, repeats_in
 from sim.verify.drills.table import DRILLS
 from sim.verify.events import operations as ops
-from sim.verify.report.repeat_command import Command
+from sim.verify.report.repeat_command import RepeatCommand
 from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, seen, subject
 
 WEB, OTHER, STORE = deployment("web"), deployment("other"), deployment("store", "redis:7")
@@ -37,7 +37,7 @@ HISTORY = [
     ),
 ]
 SHOP = inventory_of(WEB, OTHER, STORE, BROKER, NAMESAKE)
-COMMAND = Command("sim verify k8s", "", "--workers 2", "--against main", keeps=True)
+COMMAND = RepeatCommand("sim verify k8s", "", "--workers 2", "--against main", keeps=True)
 
 
 def failure(rule, of, drill="", faulted=(), step=Step.SURVIVES):
@@ -59,25 +59,25 @@ def failure(rule, of, drill="", faulted=(), step=Step.SURVIVES):
     ],
 )
 def test_it_has_the_drill_that_showed_it_and_only_the_workloads_concerned(result, options):
-    (repeat,) = repeats_in(Evidence(HISTORY, SHOP, None), [result])
+    (repeat,) = repeats_in(VerifyEvidence(HISTORY, SHOP, None), [result])
     assert COMMAND.repeating(repeat, 7) == f"sim verify k8s --only {options} --seed 7 --keep --reuse"
 
 
 @pytest.mark.parametrize(("step", "has_it"), [(Step.STARTS, False), (Step.ISOLATED, False), (Step.FAST, True)])
 def test_only_steps_that_take_a_url_get_it(step, has_it):
-    (repeat,) = repeats_in(Evidence((), SHOP, None), [failure("any", WEB, step=step)])
+    (repeat,) = repeats_in(VerifyEvidence((), SHOP, None), [failure("any", WEB, step=step)])
     assert ("--url" in replace(COMMAND, url="--url http://web").repeating(repeat, 7)) == has_it
 
 
 def test_an_upgrade_needs_its_old_side_and_keeps_no_cluster():
-    (repeat,) = repeats_in(Evidence((), SHOP, None), [failure("upgrade-loses-data", STORE)])
+    (repeat,) = repeats_in(VerifyEvidence((), SHOP, None), [failure("upgrade-loses-data", STORE)])
     assert COMMAND.repeating(repeat, 7) == "sim verify k8s --only 5 --drills upgrade --seed 7 --against main"
 
 
 def test_what_was_not_measured_or_has_passed_has_none():
     static = failure("data-not-persistent", STORE, step=Step.ACCEPTED)
     passed = Rule("writes-lost", Step.SURVIVES, Severity.ERROR, "").passed(subject(STORE), "")
-    assert repeats_in(Evidence(HISTORY, SHOP, None), [static, passed]) == ()
+    assert repeats_in(VerifyEvidence(HISTORY, SHOP, None), [static, passed]) == ()
 
 
 def test_the_table_names_drills_that_exist():

@@ -58,13 +58,13 @@ def test_the_tables_of_causes_name_only_known_rules() -> None:
 
 def test_each_rule_says_what_it_finds_why_and_the_fix() -> None:
     for rule in _RULES.values():
-        for text, fewest_words in ((rule.finds, 8), (rule.reason, 8), (rule.mend, 6)):
+        for text, fewest_words in ((rule.finds, 8), (rule.reason, 8), (rule.fix, 6)):
             assert len(text.split()) >= fewest_words, (rule.name, text)
             assert not _NO_ADVICE.search(text), (rule.name, text)
 
 
 def test_no_two_rules_share_a_text() -> None:
-    texts = Counter(text for rule in _OWN for text in (rule.finds, rule.reason, rule.mend))
+    texts = Counter(text for rule in _OWN for text in (rule.finds, rule.reason, rule.fix))
     assert [text for text, count in texts.items() if count > 1] == []
 
 
@@ -75,7 +75,7 @@ def test_no_page_hides_a_rule() -> None:
 def test_docs_explains_each_rule_with_an_entry_that_accepts_it() -> None:
     for name, rule in _RULES.items():
         printed = CliRunner().invoke(docs, [name]).output
-        assert all(text in " ".join(printed.split()) for text in (rule.title, rule.finds, rule.reason, rule.mend))
+        assert all(text in " ".join(printed.split()) for text in (rule.title, rule.finds, rule.reason, rule.fix))
         assert max(map(len, printed.splitlines())) <= 80, name
         assert ("- rule:" in printed) is rule.can_fail
         if rule.can_fail:

@@ -99,7 +99,7 @@ _EMPTY = Contents(counts={})
 
 def _loss(server: Object, *held: Contents) -> Result:
     facts = Facts(problem=Problem.NO_PVC)
-    loss = WRITES_LOST.failed(subject(server), "Lost.", severity=Severity.WARNING, mend="Mount a PVC.", facts=facts)
+    loss = WRITES_LOST.failed(subject(server), "Lost.", severity=Severity.WARNING, fix="Mount a PVC.", facts=facts)
     readings = [seen(ops.CONTENTS, server, contents=asdict(contents)) for contents in held]
     (ranked,) = ranked_by_contents([loss], readings, inventory_of(server))
     return ranked
@@ -122,7 +122,7 @@ def test_a_loss_is_ranked_by_what_the_server_holds(
     server: Object, held: list[Contents], severity: str, advice: str
 ) -> None:
     loss = _loss(server, *held)
-    assert (loss.severity.value, loss.mend.count(advice)) == (severity, 1)
+    assert (loss.severity.value, loss.fix.count(advice)) == (severity, 1)
 
 
 def test_a_loss_has_the_counts_of_what_was_there() -> None:
@@ -134,5 +134,5 @@ def test_a_loss_has_the_counts_of_what_was_there() -> None:
 @pytest.mark.parametrize(("held", "use"), [(_QUEUE, Use.JOB_QUEUE), (_EXPIRING, Use.CACHE)])
 def test_the_fix_of_a_cause_follows_what_was_seen_and_not_the_manifests(held: Contents, use: Use) -> None:
     loss = _loss(STORE, held)
-    predicted = replace(loss, mend="From the manifests.", facts=Facts())
-    assert (loss.facts.use, fix_of(Edit(NO_PVC, "Redis"), [predicted, loss], [])) == (use, loss.mend)
+    predicted = replace(loss, fix="From the manifests.", facts=Facts())
+    assert (loss.facts.use, fix_of(Edit(NO_PVC, "Redis"), [predicted, loss], [])) == (use, loss.fix)

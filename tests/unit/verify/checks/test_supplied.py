@@ -11,7 +11,7 @@ from sim.not_checked import NotChecked
 from sim.result import Origin, Step
 from sim.verdict import Status
 from sim.verify.checks.coverage import coverage_of
-from sim.verify.checks.judge import Evidence, judge_step
+from sim.verify.checks.judge import VerifyEvidence, judge_step
 from sim.verify.checks.outcome import step_status
 from sim.verify.checks.subjects import not_checked
 from sim.verify.checks.supplied import about_applications
@@ -59,7 +59,7 @@ def history(*starts):
 
 
 def step_3(*starts):
-    return judge_step(Step.STARTS, [Step.STARTS], Evidence(history(*starts), INVENTORY, None), finished=True)
+    return judge_step(Step.STARTS, [Step.STARTS], VerifyEvidence(history(*starts), INVENTORY, None), finished=True)
 
 
 def test_a_crash_on_guesses_is_not_checked_and_neither_is_that_of_its_client():

@@ -11,7 +11,7 @@ import pytest
 
 from sim.cluster.manifests import identity
 from sim.manifests.discover.inventory import discover
-from sim.manifests.target.model import Answer, Placement, Question, Shortfall, Target
+from sim.manifests.target.model import Placement, SchedulerAnswer, SchedulerQuestion, Shortfall, Target
 from sim.manifests.target.reading import read_target
 from sim.result import NOWHERE, Result
 from sim.support.object_id import ObjectId
@@ -25,7 +25,9 @@ from tests.unit.samples.targets import Object, hpa, ingress, node, pvc, resource
 
 _WEB = ObjectId("shop", "Deployment", "web", "apps")
 _FULL = "0/3 nodes are available: 3 Insufficient cpu. preemption: 0/3 nodes are available."
-_RULES = dict(zip(Question, ("no-room", "rollout-stalls", "hpa-maximum", "node-loss", "zone-loss"), strict=True))
+_RULES = dict(
+    zip(SchedulerQuestion, ("no-room", "rollout-stalls", "hpa-maximum", "node-loss", "zone-loss"), strict=True)
+)
 _NGINX, _FAST = resource("IngressClass", "nginx"), resource("StorageClass", "fast")
 _MONITOR = resource("ServiceMonitor", "shop/web") | {"apiVersion": "monitoring.coreos.com/v1"}
 
@@ -116,19 +118,19 @@ def test_a_rejection_has_its_field_and_not_the_value(tmp_path: Path) -> None:
     assert _outcomes(rejection_results(target, applied, Placement()), "rejects") == ["PASS"]
 
 
-def _fit(target: Target, *changed: Answer, **fields: object) -> list[Result]:
-    answers = {question: Answer(question=question) for question in Question}
+def _fit(target: Target, *changed: SchedulerAnswer, **fields: object) -> list[Result]:
+    answers = {question: SchedulerAnswer(question=question) for question in SchedulerQuestion}
     answers |= {answer.question: answer for answer in changed}
     placement = Placement(answers=list(answers.values()), pods=running(workload("shop/web"), "a")[1:])
     return list(fit_results(target, _applied([workload("shop/web")]), replace(placement, **fields)))
 
 
-@pytest.mark.parametrize("question", Question)
-def test_a_shortfall_fails_its_question_alone(question: Question, tmp_path: Path) -> None:
-    results = _fit(_target(tmp_path, []), Answer(question=question, shortfalls=[Shortfall(_WEB, 1, 3, _FULL)]))
+@pytest.mark.parametrize("question", SchedulerQuestion)
+def test_a_shortfall_fails_its_question_alone(question: SchedulerQuestion, tmp_path: Path) -> None:
+    results = _fit(_target(tmp_path, []), SchedulerAnswer(question=question, shortfalls=[Shortfall(_WEB, 1, 3, _FULL)]))
     (failure,) = (result for result in results if result.status is not Status.PASS)
     assert failure.rule.name == f"target-{_RULES[question]}"
-    assert failure.severity.is_error == (question in {Question.AT_REST, Question.ROLLOUT})
+    assert failure.severity.is_error == (question in {SchedulerQuestion.AT_REST, SchedulerQuestion.ROLLOUT})
     assert failure.message.endswith("3 Insufficient cpu.")
 
 
@@ -151,7 +153,7 @@ def test_a_file_with_nodes_alone_does_not_show_their_room() -> None:
 
 def test_a_node_autoscaler_that_is_not_described_may_make_room(tmp_path: Path) -> None:
     target = _target(tmp_path, [workload("kube-system/cluster-autoscaler")])
-    full = Answer(question=Question.AT_REST, shortfalls=[Shortfall(_WEB, 1, 3, _FULL)])
+    full = SchedulerAnswer(question=SchedulerQuestion.AT_REST, shortfalls=[Shortfall(_WEB, 1, 3, _FULL)])
     assert _outcomes(_fit(target, full), "no-room") == ["warning"]
     quota = replace(full, shortfalls=[Shortfall(_WEB, 1, 3, "exceeded quota: cpu", is_rejected=True)])
     assert _outcomes(_fit(target, quota), "no-room") == ["error"]
@@ -159,6 +161,6 @@ def test_a_node_autoscaler_that_is_not_described_may_make_room(tmp_path: Path) -
 
 def test_each_preempted_workload_is_reported_once(tmp_path: Path) -> None:
     victim = ObjectId("other", "Deployment", "batch", "apps")
-    answers = (Answer(question=question, preempted=[victim, victim]) for question in Question)
+    answers = (SchedulerAnswer(question=question, preempted=[victim, victim]) for question in SchedulerQuestion)
     (failure,) = (result for result in _fit(_target(tmp_path, []), *answers) if result.status is Status.FAIL)
     assert (failure.subject, failure.message) == (str(victim), "at rest, it loses 2 pods to preemption")

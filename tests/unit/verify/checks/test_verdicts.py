@@ -18,12 +18,12 @@ from sim.verify.checks.against import compare_results
 from sim.verify.checks.coverage import coverage_of
 from sim.verify.checks.isolated.connections import judge_isolated
 from sim.verify.checks.isolated.host_names import judge_needs
-from sim.verify.checks.judge import LIVE_STEPS, Evidence, judge_step
+from sim.verify.checks.judge import LIVE_STEPS, VerifyEvidence, judge_step
 from sim.verify.checks.outcome import overall_status
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.deployment.adaptations import Supply, adapt
-from sim.verify.deployment.applying import Manifests
+from sim.verify.deployment.applying import AdaptedManifests
 from sim.verify.deployment.operators.absent import is_operators_host, made_by_operators
 from sim.verify.events import operations as ops
 from sim.verify.observers.host_names import is_udp
@@ -61,7 +61,7 @@ def said(results: Any, rule: str) -> list[str]:
 
 
 def judged(history: list[Observation], *steps: Step) -> list[list[Result]]:
-    evidence = Evidence(history, inventory_of(WEB, DATABASE, service("web", 80)), None)
+    evidence = VerifyEvidence(history, inventory_of(WEB, DATABASE, service("web", 80)), None)
     return [judge_step(step, steps, evidence, finished=True) for step in steps]
 
 
@@ -193,7 +193,7 @@ def test_only_a_group_that_the_server_has_is_built_in(kind: str, version: str, o
     monkeypatch.setattr("sim.cluster.applying.Applier.create", refuse)
     found = made(kind, "it", version)
     platform = Sample().run(found)
-    Manifests(platform, {known(found): found}, built_in_groups={"networking.k8s.io"}).apply([known(found)])
+    AdaptedManifests(platform, {known(found): found}, built_in_groups={"networking.k8s.io"}).apply([known(found)])
     assert said(judge_starts(tuple(platform.recorder.history), platform.inventory), "not-applied") == [outcome]
 
 

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 from sim.verify.cluster import rollout
-from sim.verify.cluster.view import View
+from sim.verify.cluster.view import WorkloadView
 from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, made
 
 (_WEB,) = inventory_of(deployment("web", "web:1")).workloads
@@ -41,7 +41,7 @@ def test_a_ready_pod_of_the_old_version_does_not_count(pods, is_done):
 
 def test_a_job_that_is_gone_is_done_only_if_it_has_succeeded():
     (job,) = inventory_of(made("Job", "migrate", "batch/v1", spec=deployment("web", "web:1")["spec"])).workloads
-    view = View(Mock(**{"store.return_value.get.return_value": None}))
+    view = WorkloadView(Mock(**{"store.return_value.get.return_value": None}))
     assert not rollout.is_rolled_out(view, job)
     view.done_jobs.add(job.id)
     assert rollout.is_rolled_out(view, job)

@@ -14,7 +14,7 @@ from sim.servers.discovered.inspection import Process
 from sim.servers.discovered.login import Credentials
 from sim.verify.checks.survives.data.open_servers import judge_open_servers
 from sim.verify.cluster.server_accounts import candidates_for
-from sim.verify.cluster.server_logins import Answer, observed_of
+from sim.verify.cluster.server_logins import AnsweringPort, observed_of
 from sim.verify.cluster.server_processes import server_at
 from sim.verify.events import operations as ops
 from sim.verify.saved.inventory import Places, reduced
@@ -60,7 +60,7 @@ def test_a_server_under_an_own_name_is_known_by_its_process():
     process = replace(_REDIS, working_directory="/srv/state", mount_points=("/", "/srv"))
     assert inventory.servers == ()
 
-    (server,) = _saved(inventory, process, Answer(7001, Credentials(), {"appendonly": "yes"})).servers
+    (server,) = _saved(inventory, process, AnsweringPort(7001, Credentials(), {"appendonly": "yes"})).servers
 
     assert (server.software, server.port, server.recognized_by) == ("redis", 7001, "its process redis-server")
     assert (server.data_path, server.data.claim, server.data_path_is_guess) == ("/srv/state", "data", False)
@@ -116,7 +116,7 @@ def test_rabbitmq_shows_its_data_directory_by_its_open_files():
 def test_reported_settings_replace_those_of_the_manifests():
     inventory = inventory_of(on_pvc("redis:7", "/data", args=["--appendonly", "yes"]))
     settings = {"appendonly": "no", "save": "", "maxmemory-policy": "allkeys-lru"}
-    (server,) = _saved(inventory, _REDIS, Answer(7001, Credentials(), settings)).servers
+    (server,) = _saved(inventory, _REDIS, AnsweringPort(7001, Credentials(), settings)).servers
     assert (server.durability.lost_with_pod.is_certain, server.evicts_without_log) == (True, True)
 
 
@@ -156,7 +156,7 @@ def test_what_was_observed_outlasts_new_secrets_and_follows_its_own():
 
     inventory = inventory_of(deployment("db", "redis:7"), secret("first"))
     account = with_sources(Credentials(password=Value("first")), inventory.objects, "shop")
-    inventory = inventory.with_observed([observed_of(_running(inventory, _REDIS), Answer(7001, account))])
+    inventory = inventory.with_observed([observed_of(_running(inventory, _REDIS), AnsweringPort(7001, account))])
     upgraded = inventory_of(deployment("db", "redis:7"), secret("second")).with_observed(inventory.observed)
 
     (server,) = upgraded.with_objects([]).servers
@@ -180,7 +180,7 @@ _SEEMS_PROTECTED = deployment("db", "bitnami/redis:7", env=env(REDIS_PASSWORD="a
     ],
 )
 def test_a_server_is_open_if_it_accepts_a_write_without_a_password(workload, account, expected):
-    inventory = _saved(inventory_of(workload, _SERVICE), _REDIS, Answer(7001, account))
+    inventory = _saved(inventory_of(workload, _SERVICE), _REDIS, AnsweringPort(7001, account))
     written = [seen(ops.LEDGER, workload, kind="redis", message="")]
     assert outcomes(judge_open_servers(written, inventory), "server-password-weak") == expected
     assert list(judge_open_servers([], inventory)) == []

@@ -11,7 +11,7 @@ from sim.cluster.inspection.machine_share import Footprint
 from sim.engine.host_facts import HostLoad
 from sim.support.shard_choice import ShardChoice
 from sim.verify.drills.copy_count import CoreWatch, copies_that_fit, copies_with_work
-from sim.verify.drills.drill import Target
+from sim.verify.drills.drill import DrillTarget
 from sim.verify.drills.faults import delete, drain
 from sim.verify.drills.plan import Planned
 from sim.verify.drills.shards import plan_of_shard
@@ -66,7 +66,7 @@ def test_copies_are_added_by_what_the_cores_have_done_during_the_drills(cores, b
 
 def _split(turns, count):
     planned = [
-        Planned(drill, [Target(_WEB, (), turn=turn) for turn in range(turns[drill.name])], ()) for drill in DRILLS
+        Planned(drill, [DrillTarget(_WEB, (), turn=turn) for turn in range(turns[drill.name])], ()) for drill in DRILLS
     ]
     shards = (plan_of_shard(planned, (), ShardChoice(number + 1, count)) for number in range(count))
     return [{entry.drill.name for entry in shard if entry.targets} for shard in shards]

@@ -12,16 +12,16 @@ import pytest
 from sim.cluster.resources import PODS
 from sim.errors import RigError
 from sim.result import Step
-from sim.verify.checks.judge import Evidence, judge_step
+from sim.verify.checks.judge import VerifyEvidence, judge_step
 from sim.verify.checks.unconfirmed import unconfirmed_turns
-from sim.verify.drills.drill import Target
+from sim.verify.drills.drill import DrillTarget
 from sim.verify.drills.faults import drain, hang, rollout
-from sim.verify.drills.lane import Lane
 from sim.verify.drills.runner import DrillRunner, UnsteadyError
-from sim.verify.drills.schedule import Schedule, Turn
+from sim.verify.drills.schedule import Schedule, ScheduledTurn
 from sim.verify.drills.survey import Survey
+from sim.verify.drills.track import Track
 from sim.verify.events import operations as ops
-from sim.verify.events.event import LaneId
+from sim.verify.events.event import TrackId
 from sim.verify.observers.attempts import DrillAttempts
 from sim.verify.options import LiveOptions
 from tests.unit.samples.verifications.verify_cluster_sample import Sample, pod_of
@@ -63,12 +63,12 @@ class _TwoCopies:
     def __init__(self, *, second, first=(), turns=1):
         self.schedule = Schedule(has_copies=True)
         self.clusters = {copy: Sample(shared=False) for copy in (1, 2)}
-        self.first = self._lane(1, first)
-        self.second = self._lane(2, second)
-        targets = [Target(self.first.runner.running[0], ())]
-        self.schedule.add(Turn(rollout.DRILL, targets, 0, number + 1) for number in range(turns))
+        self.first = self._track(1, first)
+        self.second = self._track(2, second)
+        targets = [DrillTarget(self.first.runner.running[0], ())]
+        self.schedule.add(ScheduledTurn(rollout.DRILL, targets, 0, number + 1) for number in range(turns))
 
-    def _lane(self, copy, script):
+    def _track(self, copy, script):
         platform = self.clusters[copy].run(WEB)
         platform.recorder = replace(platform.recorder, copy=copy)
         runner = _Runner(
@@ -81,7 +81,7 @@ class _TwoCopies:
             options=LiveOptions(),
         )
         runner.script = list(script)
-        return Lane(
+        return Track(
             runner=runner,
             schedule=self.schedule,
             attempts=DrillAttempts(platform, list),
@@ -91,7 +91,7 @@ class _TwoCopies:
 
     def _evidence(self):
         history = [*self.first.runner.platform.recorder.history, *self.second.runner.platform.recorder.history]
-        return Evidence.from_history(history, SHOP, None)
+        return VerifyEvidence.from_history(history, SHOP, None)
 
     def statuses(self, rule="requests-dropped"):
         results = judge_step(Step.SURVIVES, [Step.SURVIVES], self._evidence(), finished=False)
@@ -165,31 +165,31 @@ def test_no_copy_drills_a_workload_again_that_has_stayed_down_on_one():
     assert math.isinf(copies.second.trust.until_s)
 
 
-def test_a_lane_takes_the_next_turn_of_its_group_and_leaves_a_drain_to_the_first_copy():
+def test_a_track_takes_the_next_turn_of_its_group_and_leaves_a_drain_to_the_first_copy():
     (web,) = Sample().run(WEB).workloads
-    draining = Turn(drain.DRILL, [Target(web, (), node="node-1")], 1, 1)
-    rollouts = [Turn(rollout.DRILL, [Target(web, ())], group, 2) for group in (2, 1)]
+    draining = ScheduledTurn(drain.DRILL, [DrillTarget(web, (), node="node-1")], 1, 1)
+    rollouts = [ScheduledTurn(rollout.DRILL, [DrillTarget(web, ())], group, 2) for group in (2, 1)]
     schedule = Schedule(turns=[draining, *rollouts])
 
-    taken = [schedule.take(LaneId(copy, 1)) for copy in (2, 2, 1, 1)]
+    taken = [schedule.take(TrackId(copy, 1)) for copy in (2, 2, 1, 1)]
 
     assert taken == [rollouts[1], None, draining, None]
 
 
 def test_a_further_copy_takes_a_turn_that_waits_while_another_restarts_pods():
     drills = (rollout, rollout, rollout, hang, hang)
-    schedule = Schedule(turns=[Turn(drill.DRILL, [], 0, number) for number, drill in enumerate(drills, 1)])
+    schedule = Schedule(turns=[ScheduledTurn(drill.DRILL, [], 0, number) for number, drill in enumerate(drills, 1)])
 
-    taken = [schedule.take(LaneId(copy, 0)) for copy in (2, 1, 3)]
+    taken = [schedule.take(TrackId(copy, 0)) for copy in (2, 1, 3)]
     schedule.done += taken
 
-    assert [turn.number for turn in (*taken, schedule.take(LaneId(2, 0)))] == [1, 2, 4, 3]
+    assert [turn.number for turn in (*taken, schedule.take(TrackId(2, 0)))] == [1, 2, 4, 3]
 
 
 def test_a_workload_that_has_stayed_down_keeps_the_turns_that_are_planned_before_that():
     copies = _TwoCopies(second=[(WELL, QUIET)], first=[(IS_CUT, QUIET)], turns=3)
     copies.second.runner.then = lambda: copies.clusters[2].put(PODS, pod_of(WEB, 0, conditions=[]))
-    earliest = copies.schedule.take(LaneId(3, 0))
+    earliest = copies.schedule.take(TrackId(3, 0))
 
     copies.second.work()
     copies.schedule.give_back(earliest)
@@ -198,19 +198,19 @@ def test_a_workload_that_has_stayed_down_keeps_the_turns_that_are_planned_before
     assert [turn.number for turn in copies.schedule.done] == [2, 1]
 
 
-def _restorable(copies, lane, copy, failure=None):
+def _restorable(copies, track, copy, failure=None):
     """Returns the restoration, which brings the pod back and fixes what the observers have seen."""
 
     def reinstall():
         if failure:
             raise failure
         copies.clusters[copy].put(PODS, pod_of(WEB, 0))
-        lane.runner.clients.why_unsteady.return_value = ""
+        track.runner.clients.why_unsteady.return_value = ""
 
-    lane.runner.ledgers = MagicMock()
-    lane.runner.clients.restoring = nullcontext
-    lane.runner.restoration = Mock(platform=lane.runner.platform, reinstall=Mock(side_effect=reinstall))
-    return lane.runner.restoration
+    track.runner.ledgers = MagicMock()
+    track.runner.clients.restoring = nullcontext
+    track.runner.restoration = Mock(platform=track.runner.platform, reinstall=Mock(side_effect=reinstall))
+    return track.runner.restoration
 
 
 @pytest.mark.parametrize("has_copies", [True, False])
@@ -219,11 +219,11 @@ def test_a_damaged_copy_is_restored_before_its_next_drill_and_not_after_its_last
     script = [(WELL, QUIET)] * 3
     copies = _TwoCopies(second=script, first=script, turns=3)
     copies.schedule.has_copies = has_copies
-    lane, copy = (copies.second, 2) if has_copies else (copies.first, 1)
-    restoration = _restorable(copies, lane, copy)
-    lane.runner.then = lambda: setattr(lane.runner.clients.why_unsteady, "return_value", damage)
+    track, copy = (copies.second, 2) if has_copies else (copies.first, 1)
+    restoration = _restorable(copies, track, copy)
+    track.runner.then = lambda: setattr(track.runner.clients.why_unsteady, "return_value", damage)
 
-    lane.work()
+    track.work()
 
     assert (restoration.reinstall.call_count, len(copies.schedule.done)) == (restorations, 3)
 
@@ -244,12 +244,12 @@ def test_the_load_gets_a_whole_copy():
 def test_an_attempt_without_a_steady_state_counts_for_nothing_and_is_repeated(copy):
     script = [(IS_CUT, QUIET), (WELL, QUIET)]
     copies = _TwoCopies(second=script, first=script)
-    lane = copies.first if copy == 1 else copies.second
-    restoration = _restorable(copies, lane, copy)
-    restoration.reinstall.side_effect = lambda: lane.runner.platform.recorder.clock.sleep_s(20)
-    lane.runner.unsteady = ["web did not answer steadily before the fault"]
+    track = copies.first if copy == 1 else copies.second
+    restoration = _restorable(copies, track, copy)
+    restoration.reinstall.side_effect = lambda: track.runner.platform.recorder.clock.sleep_s(20)
+    track.runner.unsteady = ["web did not answer steadily before the fault"]
 
-    lane.work()
+    track.work()
 
     restoration.reinstall.assert_called_once()
     assert copies.statuses() == ["PASS"]

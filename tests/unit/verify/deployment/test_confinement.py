@@ -12,7 +12,7 @@ from sim.cluster.ephemeral import egress
 from sim.errors import RigError
 from sim.verify.checks.doubts.on_foreign_nodes import doubt_about_api_server
 from sim.verify.cluster.deployed import _may_be_the_cluster
-from sim.verify.cluster.not_ready import UNSCHEDULABLE, Cause
+from sim.verify.cluster.not_ready import UNSCHEDULABLE, NotReadyCause
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.deployment.confinement import Confinement, confine, namespaces_for, use_loaded_images
 from sim.verify.deployment.egress_block import require_admission
@@ -113,7 +113,7 @@ def test_only_the_clusters_own_rules_end_the_run(refusal, is_the_clusters):
 @pytest.mark.parametrize(("tolerations", "is_doubted"), [([{"key": "dedicated"}], True), ([], False)])
 def test_a_taint_is_not_the_fault_of_a_pod_that_lost_its_tolerations(tolerations, is_doubted):
     (workload,) = inventory_of(deployment("web", pod={"tolerations": tolerations})).workloads
-    cause = Cause(UNSCHEDULABLE, "0/3 nodes are available: 3 node(s) had untolerated taint(s)")
+    cause = NotReadyCause(UNSCHEDULABLE, "0/3 nodes are available: 3 node(s) had untolerated taint(s)")
     assert bool(_may_be_the_cluster(workload, cause)) is is_doubted
 
 

@@ -9,10 +9,10 @@ import pytest
 
 from sim.cluster.ephemeral.cluster import ephemeral_cluster
 from sim.cluster.ephemeral.egress import CHECK
-from sim.cluster.ephemeral.site import Site
+from sim.cluster.ephemeral.site import DeploySite
 from sim.cluster.probing.in_pod.egress import SECOND_INTERFACE_EXIT_CODE, Interface, outward_interfaces
 from sim.cluster.resources import NETWORK_POLICIES, PODS, Object
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 from sim.errors import RigError
 from sim.verify.deployment.egress_block import block_egress, require_one_interface, start_listener
 from tests.unit.samples.api_server_stub import Request
@@ -30,7 +30,7 @@ def cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[StoredC
 
 def _fence(cluster: StoredCluster, *policies: Object) -> int:
     """Applies the user's policies and then the fence. Returns the number of canaries, none of which may stay."""
-    with ephemeral_cluster(Site("staging", Limits()), {"shop": {}}, lambda _: None) as deployed:
+    with ephemeral_cluster(DeploySite("staging", RunLimits()), {"shop": {}}, lambda _: None) as deployed:
         for policy in policies:
             deployed.create(NETWORK_POLICIES, policy)
         canaries = block_egress(deployed, start_listener(deployed), _WORKLOADS, policies)

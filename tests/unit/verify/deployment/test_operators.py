@@ -255,7 +255,7 @@ def test_advice_is_about_the_custom_resource():
     inventory = running(roles=["primary"])
     *_, single = with_operators_advice(judge_survives(drill(cluster(replicas=1), gap_s=10), inventory), inventory)
     assert (single.rule.name, single.place.file) == ("single-point-of-failure", "pg/spec/instances")
-    assert single.mend.startswith("Set spec.instances to 3")
+    assert single.fix.startswith("Set spec.instances to 3")
 
 
 _CERTIFICATE = made("Certificate", "site", "cert-manager.io/v1", spec={"secretName": "site-tls"})

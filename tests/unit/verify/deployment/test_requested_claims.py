@@ -12,11 +12,11 @@ from click.testing import CliRunner, Result
 
 from sim.cli.verify.command import verify_manifests
 from sim.cluster.ephemeral import preflight
-from sim.cluster.ephemeral.site import Site
+from sim.cluster.ephemeral.site import DeploySite
 from sim.cluster.ephemeral.storage import STORAGE_CLASSES, require_new_volumes
 from sim.cluster.nodes.system_objects import DRIVER
 from sim.cluster.resources import BETA_CLASS, VOLUMES
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.limits import RunLimits
 from sim.errors import BadInput
 from sim.verify.context import RunState
 from sim.verify.deployment.cluster_source import drilled_cluster
@@ -210,7 +210,7 @@ def test_manifests_that_the_command_has_not_seen_are_checked_too(cluster: Stored
     """A fix may add a PVC, and is proved in namespaces of its own."""
 
     def open_cluster(storage_class: str):
-        options = SimpleNamespace(shared=None, deploy=Site("staging", Limits()))
+        options = SimpleNamespace(shared=None, deploy=DeploySite("staging", RunLimits()))
         inventory = inventory_of(_pvc(storage_class))
         return drilled_cluster(SimpleNamespace(options=options, inventory=inventory, say=print, state=RunState()))
 

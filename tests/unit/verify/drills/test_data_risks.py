@@ -8,8 +8,8 @@ import pytest
 
 from sim.cluster.drilled import Activity
 from sim.cluster.probing.file_systems import FileSystem
-from sim.cluster.shared.cluster import Remit
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.cluster import Authorization
+from sim.cluster.shared.limits import RunLimits
 from sim.errors import Refused, RigError, Unreachable
 from sim.result import Step
 from sim.servers.discovered.container import Container
@@ -155,8 +155,8 @@ def test_the_run_does_no_more_than_its_dry_run(monkeypatch):
 
 def test_the_dry_run_says_that_the_server_is_asked_first(monkeypatch):
     cluster = _Cluster(monkeypatch, _SCRIPTED, {})
-    remit = Remit(consent(), activities_of([Step.SURVIVES]), Limits())
-    _, heading, server, *_ = plan_lines(cluster.dry_run, cluster.survey, remit)
+    authorization = Authorization(consent(), activities_of([Step.SURVIVES]), RunLimits())
+    _, heading, server, *_ = plan_lines(cluster.dry_run, cluster.survey, authorization)
     assert (heading.startswith("Asks each server first"), server) == (True, "  StatefulSet shop/it: it-0")
 
 
@@ -166,7 +166,9 @@ def test_a_kind_that_cannot_be_asked_is_only_touched_if_it_is_disposable(monkeyp
     allowed = consent(disposable=disposable)
     cluster = _Cluster(monkeypatch, stored(image, path, _PVC), {}, allowed=allowed)
     cluster.sample.shared = not disposable
-    lines = plan_lines(cluster.dry_run, cluster.survey, Remit(allowed, activities_of([Step.SURVIVES]), Limits()))
+    lines = plan_lines(
+        cluster.dry_run, cluster.survey, Authorization(allowed, activities_of([Step.SURVIVES]), RunLimits())
+    )
     (server,) = cluster.platform.real_servers()
 
     assert hits(cluster.dry_run) == (_ALL if disposable else [])

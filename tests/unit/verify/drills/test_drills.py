@@ -19,7 +19,7 @@ from sim.stacks.effects import Stopped
 from sim.verify.cluster.deployed import WITHHELD, Deployed
 from sim.verify.deployment.service_ports import try_services
 from sim.verify.drills import ledgers as ledger_keeping
-from sim.verify.drills.drill import Attempt, Target
+from sim.verify.drills.drill import Attempt, DrillTarget
 from sim.verify.drills.faults import drain, rollout
 from sim.verify.events import operations as ops
 from sim.verify.observers.host_names import names_to_try
@@ -33,7 +33,7 @@ _BY_PDB = "Cannot evict pod as it would violate the pod's disruption budget."
 
 
 def attempt(platform: Deployed, check: Any = lambda: None) -> Attempt:
-    return Attempt(platform, platform.recorder, [Target(each, (), NODE) for each in platform.workloads], check)
+    return Attempt(platform, platform.recorder, [DrillTarget(each, (), NODE) for each in platform.workloads], check)
 
 
 def with_node(sample: Sample) -> Sample:
@@ -72,7 +72,7 @@ def test_a_drain_of_an_emptied_node_follows_the_pods_or_does_not_count(shared: b
     sample = with_node(Sample(shared=shared))
     platform = sample.run(WEB)
     drill = drain.DRILL.without_own_nodes if shared else drain.DRILL
-    targets = [Target(platform.workloads[0], (), "node-2")]
+    targets = [DrillTarget(platform.workloads[0], (), "node-2")]
 
     (hit,) = drill.inject(Attempt(platform, platform.recorder, targets, lambda: None)).values()
 
@@ -133,7 +133,7 @@ def test_a_pdb_that_waits_for_a_server_without_a_node_does_not_hold_the_drain_up
         return b""
 
     sample.answer = evict
-    targets = [Target(each, (), NODE) for each in platform.workloads]
+    targets = [DrillTarget(each, (), NODE) for each in platform.workloads]
     hits = drain.DRILL.inject(Attempt(platform, platform.recorder, targets, lambda: None))
     assert {each.name: (hit.left_out, hit.by_budget) for each, hit in hits.items()} == {
         "web": (True, False),

@@ -7,8 +7,8 @@ from dataclasses import asdict, replace
 import pytest
 
 from sim.cluster.resources import PODS
-from sim.cluster.shared.cluster import Remit
-from sim.cluster.shared.limits import Limits
+from sim.cluster.shared.cluster import Authorization
+from sim.cluster.shared.limits import RunLimits
 from sim.result import Result, Step
 from sim.stacks.effects import Effect
 from sim.verify.checks.survives.workloads import judge_survives
@@ -166,8 +166,8 @@ def test_sims_own_cluster_spares_nothing() -> None:
 )
 def test_the_dry_run_says_what_is_at_stake(*, disposable: bool, line: str) -> None:
     plans, survey = planned(stored("mysql:8.0", "/var/lib/mysql", _EMPTY), disposable=disposable)
-    remit = Remit(consent(disposable=disposable), activities_of([Step.SURVIVES]), Limits())
-    printed = "\n".join(plan_lines(plans, survey, remit))
+    authorization = Authorization(consent(disposable=disposable), activities_of([Step.SURVIVES]), RunLimits())
+    printed = "\n".join(plan_lines(plans, survey, authorization))
     assert line in printed
     assert "  hits StatefulSet shop/it: it-0\n" in printed
 

@@ -11,7 +11,7 @@ from sim.cluster.resources import NODES, PODS
 from sim.manifests.discover.connections.dependencies import awaited_servers
 from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.deployment.readiness_delays import shorten_delays
-from sim.verify.drills.drill import Attempt, Target
+from sim.verify.drills.drill import Attempt, DrillTarget
 from sim.verify.drills.faults import rollout
 from sim.verify.drills.plan import Planned, keep_one_per_shape, plan, turns_of
 from sim.verify.drills.shapes import representatives
@@ -199,7 +199,7 @@ def test_a_successor_gets_no_volume_by_sharing_the_old_pods_node(strategy: str, 
     sample.left_out[Activity.LEDGERS] = "no server answers here"
     sample.put(NODES, {"metadata": {"name": NODE}, "spec": {}})
     platform = sample.run(found | {"spec": found["spec"] | {"strategy": {"type": strategy}}}, *others)
-    rollout.DRILL.inject(Attempt(platform, platform.recorder, [Target(platform.workloads[0], ())], lambda: None))
+    rollout.DRILL.inject(Attempt(platform, platform.recorder, [DrillTarget(platform.workloads[0], ())], lambda: None))
     assert len(sent[0]["spec"].get("taints", ())) == taints
 
 

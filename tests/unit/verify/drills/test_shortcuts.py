@@ -13,7 +13,7 @@ from sim.load.pacing import Progress
 from sim.support.waiting import poll
 from sim.verdict import Status
 from sim.verify.checks.survives.clients.cascades import judge_cascades
-from sim.verify.drills.drill import Attempt, Target
+from sim.verify.drills.drill import Attempt, DrillTarget
 from sim.verify.drills.faults import hang, kill, rollout
 from sim.verify.drills.faults.holding import hold
 from sim.verify.drills.faults.restarts import prompting_kubelets
@@ -47,7 +47,7 @@ def _hold(page_after, *, takes_shortcuts=True):
     for number in range(2):
         sample.put(PODS, pod_of(_WEB, number, containerStatuses=[{"started": True, "state": {}}]))
     store, web = sorted(platform.workloads, key=lambda workload: workload.name)
-    targets = [Target(store, (), clients=(web,))]
+    targets = [DrillTarget(store, (), clients=(web,))]
     attempt = Attempt(platform, platform.recorder, targets, lambda: None, takes_shortcuts=takes_shortcuts)
     hold(attempt, lambda _: nullcontext("it hung"))
     platform.recorder.record(
@@ -109,7 +109,7 @@ def test_a_baseline_is_short_after_a_recovery_unless_writes_are_at_stake(drill, 
         load.confirmed_sent_s.append(sample.time.now_s())
 
     sample.time.then = answer
-    attempt = Attempt(platform, platform.recorder, [Target(workload, ())], lambda: None)
+    attempt = Attempt(platform, platform.recorder, [DrillTarget(workload, ())], lambda: None)
     Loads(drill, attempt, {workload.id: [load]}).await_baseline(follows_a_recovery=not is_first)
     assert len(load.confirmed_sent_s) == answers
 

@@ -1,4 +1,4 @@
-"""Lanes run at the same time, share one progress line, and all hear of Ctrl-C."""
+"""Tracks run at the same time, share one progress line, and all hear of Ctrl-C."""
 
 from __future__ import annotations
 
@@ -10,30 +10,30 @@ from sim.clock import InterruptibleClock
 from sim.errors import RigError
 from sim.support.waiting import poll
 from sim.verify.drills.faults import kill
-from sim.verify.drills.schedule import Schedule, Turn
-from sim.verify.drills.side_by_side import LaneProgress, run_side_by_side
-from sim.verify.events.event import LaneId
-from sim.verify.report.time_spent import Phase
+from sim.verify.drills.schedule import Schedule, ScheduledTurn
+from sim.verify.drills.side_by_side import TrackProgress, run_side_by_side
+from sim.verify.events.event import TrackId
+from sim.verify.report.time_spent import RunPhase
 from sim.verify.stopwatch import Stopwatch
 
 _DEADLINE_S = 60.0
 
 
-@pytest.mark.parametrize(("phase_of_first", "shown"), [(Phase.QUEUED, "copy 2"), (Phase.CHECKING, "copy 1")])
-def test_the_progress_line_follows_the_first_lane_that_is_not_queued(phase_of_first, shown):
+@pytest.mark.parametrize(("phase_of_first", "shown"), [(RunPhase.QUEUED, "copy 2"), (RunPhase.CHECKING, "copy 1")])
+def test_the_progress_line_follows_the_first_track_that_is_not_queued(phase_of_first, shown):
     lines = []
-    progress = LaneProgress(Schedule(turns=[Turn(kill.DRILL, (), 1, 1)]), lines.append, lambda _until_s: None)
-    for copy, phase in ((2, Phase.FAULT), (1, phase_of_first)):
+    progress = TrackProgress(Schedule(turns=[ScheduledTurn(kill.DRILL, (), 1, 1)]), lines.append, lambda _until_s: None)
+    for copy, phase in ((2, RunPhase.FAULT), (1, phase_of_first)):
         stopwatch = Stopwatch().for_copy(copy).for_group("shop")
         stopwatch.begin(phase, "drain")
-        progress.note_line(LaneId(copy, 1), stopwatch, "draining")
+        progress.note_line(TrackId(copy, 1), stopwatch, "draining")
 
     progress.show()
 
     assert lines == [f"[0/1 drills] {shown}, shop: draining"]
 
 
-def test_an_error_is_raised_once_the_other_lanes_have_finished():
+def test_an_error_is_raised_once_the_other_tracks_have_finished():
     both = threading.Barrier(2, timeout=_DEADLINE_S)
     has_ticked = threading.Event()
     finished = []
@@ -51,11 +51,11 @@ def test_an_error_is_raised_once_the_other_lanes_have_finished():
     assert finished == [True]
 
 
-def test_after_ctrl_c_each_lane_stops_waiting_and_undoes_its_fault():
+def test_after_ctrl_c_each_track_stops_waiting_and_undoes_its_fault():
     clock = InterruptibleClock()
     steps = []
 
-    def lane():
+    def track():
         try:
             poll(lambda: False, clock, deadline_s=_DEADLINE_S)
             steps.append("waited to the end")
@@ -67,5 +67,5 @@ def test_after_ctrl_c_each_lane_stops_waiting_and_undoes_its_fault():
         raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):
-        run_side_by_side([lane, lane], meanwhile=press_ctrl_c, interrupt=clock.interrupt_other_threads)
+        run_side_by_side([track, track], meanwhile=press_ctrl_c, interrupt=clock.interrupt_other_threads)
     assert steps == ["undone", "undone"]

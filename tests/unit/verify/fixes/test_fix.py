@@ -24,7 +24,7 @@ from sim.verify.checks.survives.recovery import NO_RETURN
 from sim.verify.events.drill_names import DRAINED
 from sim.verify.fixes.proof import Prover
 from sim.verify.report.causes import causes_of
-from sim.verify.report.formats.terminal import View
+from sim.verify.report.formats.terminal import TerminalView
 from sim.verify.saved.folder import judge_folder
 from tests.unit.samples.fixing import (
     DATABASE,
@@ -259,7 +259,7 @@ def test_a_warning_that_becomes_an_error_is_blamed_on_the_fix_that_makes_it_one(
 def test_the_next_command_works_from_a_folder_below_the_root(monkeypatch):
     write({"k8s/web.yaml": app("web", target="htp"), "docs/a": ""})
     monkeypatch.chdir("docs")
-    command = View(80, everything=False).text(run_fix("../k8s"), LATEST / "index.html").rpartition("Next: ")[2]
+    command = TerminalView(80, everything=False).text(run_fix("../k8s"), LATEST / "index.html").rpartition("Next: ")[2]
     subprocess.run(shlex.split(command), check=True)
     assert "targetPort: http" in Path("../k8s/web.yaml").read_text()
 
@@ -297,7 +297,7 @@ def test_a_servers_default_window_is_left_to_its_owner(monkeypatch, arguments, s
     def step(context):
         is_synced = "always" in context.inventory.workloads[0].containers[0].command_line
         rule = measured(UNSAFE_FLUSH)
-        return [(rule.passed if is_synced else rule.failed)("Deployment cache", "Keys.", mend="Sync always.")]
+        return [(rule.passed if is_synced else rule.failed)("Deployment cache", "Keys.", fix="Sync always.")]
 
     drill_with(monkeypatch, step)
     write({"k8s/a.yaml": deployment("cache", None, "redis:7", 1, args=["--appendonly", "yes", *arguments])})

@@ -16,7 +16,7 @@ from click.testing import CliRunner
 from sim.cli.verify.command import verify_manifests
 from sim.errors import BadInput
 from sim.result import Step, StepRun, measured
-from sim.verify.checks.judge import Evidence
+from sim.verify.checks.judge import VerifyEvidence
 from sim.verify.checks.predicted.liveness import CASCADE
 from sim.verify.context import Verification
 from sim.verify.incremental import tracker as tracking
@@ -46,7 +46,7 @@ def _with_histories(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         context.hooks.on_images_supplied({})
         inventory, scope = reduced(context.inventory, Places(context.inventory.locator)), context.scope
         seen = [each for each in history if not scope or each.target in {"", *map(str, scope.started)}]
-        context.state.evidence = context.state.evidence or (lambda: Evidence(seen, inventory, None))
+        context.state.evidence = context.state.evidence or (lambda: VerifyEvidence(seen, inventory, None))
         return ()
 
     monkeypatch.chdir(tmp_path)

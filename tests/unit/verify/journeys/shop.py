@@ -15,14 +15,14 @@ from sim.cluster.probing.http_sender import HttpResponse
 from sim.errors import SimError
 from sim.history import History, Outcome
 from sim.result import Result
-from sim.servers.discovered.usage import OTHER_JOBS, Backlog, Location, Role
+from sim.servers.discovered.usage import OTHER_JOBS, Backlog, Location, LocationRole
 from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
 from sim.verify.events.journeys import DataPlace, JourneyCounted, JourneyTried
 from sim.verify.observers.journeys.browser import Browser
-from sim.verify.observers.journeys.session import Session
+from sim.verify.observers.journeys.session import JourneySession
 from sim.verify.observers.journeys.settling import Settler
 from sim.verify.observers.journeys.trial import try_journey
 from sim.verify.observers.journeys.writer import Writer
@@ -39,15 +39,15 @@ INVENTORY = inventory_of(
 )
 WRITE = {"url": "http://web.shop/orders", "json": {"note": "{id}"}}
 READ = {"url": "http://web.shop/orders?note={id}"}
-JOBS = DataPlace(STORE, Location("list", "jobs", Role.QUEUED))
-TAKEN = DataPlace(STORE, Location("hash", "unacked", Role.IN_FLIGHT))
-REMINDERS = DataPlace(STORE, Location("sorted set", "schedule", Role.DELAYED))
-CHORES = DataPlace(STORE, Location("stream", "chores", Role.IN_FLIGHT))
-ORDERS = DataPlace(STORE, Location("list", "orders", Role.STORED))
-LEASES = DataPlace(STORE, Location("sorted set", "leases", Role.STORED))
-BY_DATE = DataPlace(STORE, Location("sorted set", "by-date", Role.STORED))
-LATEST = DataPlace(STORE, Location("string", "last", Role.STORED))
-LOG = DataPlace(WEB, Location("file", "/var/log/web.log", Role.TRANSIENT))
+JOBS = DataPlace(STORE, Location("list", "jobs", LocationRole.QUEUED))
+TAKEN = DataPlace(STORE, Location("hash", "unacked", LocationRole.IN_FLIGHT))
+REMINDERS = DataPlace(STORE, Location("sorted set", "schedule", LocationRole.DELAYED))
+CHORES = DataPlace(STORE, Location("stream", "chores", LocationRole.IN_FLIGHT))
+ORDERS = DataPlace(STORE, Location("list", "orders", LocationRole.STORED))
+LEASES = DataPlace(STORE, Location("sorted set", "leases", LocationRole.STORED))
+BY_DATE = DataPlace(STORE, Location("sorted set", "by-date", LocationRole.STORED))
+LATEST = DataPlace(STORE, Location("string", "last", LocationRole.STORED))
+LOG = DataPlace(WEB, Location("file", "/var/log/web.log", LocationRole.TRANSIENT))
 
 
 @dataclass
@@ -167,7 +167,7 @@ class Drilled:
         self.shop, self.secrets = shop, set()
         self.recorder = Recorder(History(), shop, 0.0, ops.SURVIVES, copy=copy)
         self.has_stopped = False
-        self.writer = Writer(Session(Browser(shop, journey, self.secrets)))
+        self.writer = Writer(JourneySession(Browser(shop, journey, self.secrets)))
         self.baseline = try_journey(self.writer, self.recorder, has_workers=bool(workers), caches=())
         self.settler = Settler(self.writer, self.baseline)
         self.settler.accept_first_writes()

@@ -8,7 +8,7 @@ import pytest
 
 from sim.history import Outcome
 from sim.result import Step
-from sim.verify.checks.judge import Evidence, judge_step
+from sim.verify.checks.judge import VerifyEvidence, judge_step
 from sim.verify.checks.survives.attempts import part_of
 from sim.verify.events.drills import AttemptEnd
 from tests.unit.verify.journeys.shop import CACHE, INVENTORY, READ, STORE, WEB, WORKER, Drilled, Shop
@@ -64,7 +64,7 @@ def test_the_causes_depend_only_on_the_defects(seed):
 
     history = [seen for drilled in copies for seen in drilled.recorder.history]
     results = judge_step(
-        Step.SURVIVES, [Step.SURVIVES], Evidence.from_history(history, INVENTORY, None), finished=False
+        Step.SURVIVES, [Step.SURVIVES], VerifyEvidence.from_history(history, INVENTORY, None), finished=False
     )
     of_journey = [result for result in results if result.rule.name.startswith("journey-")]
     assert of_journey

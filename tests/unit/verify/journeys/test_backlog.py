@@ -78,7 +78,7 @@ def test_a_backlog_that_could_not_be_counted_is_reported_with_its_cause():
 
     (unknown,) = drilled.results()
     assert "GET /orders answered 503" in unknown.evidence
-    assert "longer" not in unknown.mend
+    assert "longer" not in unknown.fix
 
 
 @pytest.mark.parametrize(("workers", "status"), [((WORKER,), "PASS"), ((WORKER, "Deployment shop/mailer"), "UNKNOWN")])
@@ -99,7 +99,7 @@ def test_longer_jobs_are_advised_only_where_they_can_lead_to_a_pass(workers, adv
     drilled.drill("pod deleted", [WORKER], idleness=Idleness.NO_BACKLOG)
 
     (unknown,) = drilled.results()
-    assert advice in unknown.mend
+    assert advice in unknown.fix
 
 
 @pytest.mark.parametrize("idleness", Idleness)

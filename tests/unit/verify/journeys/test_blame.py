@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from sim.servers.discovered.usage import Location, Role
+from sim.servers.discovered.usage import Location, LocationRole
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.journeys.accounting import TurnBalance
 from sim.verify.checks.survives.journeys.blame import Suspects
@@ -16,7 +16,7 @@ from tests.unit.verify.journeys.shop import JOBS, STORE, WEB, WORKER, Drilled, S
 
 _CACHE, _DATABASE = "Deployment shop/cache", "Deployment shop/db"
 _ALL = (_CACHE, _DATABASE, STORE, WEB, WORKER)
-_TABLE = DataPlace(_DATABASE, Location("table", "orders", Role.STORED))
+_TABLE = DataPlace(_DATABASE, Location("table", "orders", LocationRole.STORED))
 _SUBJECTS = Subjects(
     inventory_of(
         deployment("web"),

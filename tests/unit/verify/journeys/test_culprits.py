@@ -42,7 +42,7 @@ def test_a_program_that_empties_a_table_when_it_starts_is_not_told_to_get_a_pvc(
     drilled.drill("rollout", [WEB], _empty_store)
     lost = _failure(drilled)
     assert (lost.subject, lost.facts.problem) == (WEB, None)
-    assert "creating its tables anew" in lost.mend
+    assert "creating its tables anew" in lost.fix
 
 
 @pytest.mark.parametrize(("is_lost", "findings"), [(True, [(_LOST, "store", "critical")]), (False, [])])

@@ -18,7 +18,7 @@ from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.diagnosis import Diagnosis
 from sim.verify.observers.journeys.failing_workers import WorkerSearch
 from sim.verify.observers.journeys.path import path_of
-from sim.verify.observers.journeys.session import Session
+from sim.verify.observers.journeys.session import JourneySession
 from sim.verify.observers.journeys.trial import try_journey
 from sim.verify.observers.journeys.writer import Writer
 from tests.unit.samples.verifications.verify_cluster_sample import Sample
@@ -68,7 +68,7 @@ def test_whose_fault_it_is(shop: Shop, settings: dict, culprit: str | None) -> N
     shop.platform = Sample(shared=False, answer=lambda *_: b"ERROR no such queue").run(*INVENTORY.objects.values())
     shop.path = path_of(journey, INVENTORY)
     recorder = shop.platform.recorder
-    session = Session(Browser(shop, journey, set()))
+    session = JourneySession(Browser(shop, journey, set()))
     with pytest.raises(SimError) as raised:
         try_journey(Writer(session), recorder, has_workers=True, caches=())
     workers = () if journey.name == "by-cronjob" else (WORKER,)
@@ -116,7 +116,7 @@ def test_stored_writes_do_not_hide_a_worker_that_fails(has_worker: bool, culprit
     shop = Shop(has_worker=has_worker, is_broker=True)
     shop.search_everywhere = lambda _prefix: {ORDERS: Counter(shop.posted)}
     shop.platform = _worker_search(["ERROR no such table"] * 4).platform
-    session = Session(Browser(shop, journey, set()))
+    session = JourneySession(Browser(shop, journey, set()))
     baseline = try_journey(Writer(session), shop.platform.recorder, has_workers=True, caches=())
     tried = JourneyTried(target="Journey order", outcome=Outcome.FAILED, entries=(WEB,), workers=(WORKER,))
     failure = Diagnosis(shop, session).of_unfinished_jobs(tried, baseline)

@@ -9,11 +9,11 @@ import pytest
 from sim.cluster.probing.http_sender import HttpResponse
 from sim.errors import BadInput
 from sim.support.settings.journey_parsing import parse_journeys
-from sim.verify.observers.journeys.answers import Acknowledgement, Answer
+from sim.verify.observers.journeys.answers import Acknowledgement, JourneyResponse
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.entrances import Approach, Entrances
 from sim.verify.observers.journeys.path import path_of
-from sim.verify.observers.journeys.session import Session
+from sim.verify.observers.journeys.session import JourneySession
 from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, made, service
 from tests.unit.verify.journeys.shop import WRITE, Shop
 
@@ -70,7 +70,7 @@ class _Application(Shop):
 
 def _session(application, approach=Approach.AS_VISITOR, **settings):
     (journey,) = parse_journeys([{"name": "order", "write": WRITE, **settings}], Path("sim.toml"))
-    return Session(Browser(application, journey, set(), approach))
+    return JourneySession(Browser(application, journey, set(), approach))
 
 
 def test_a_write_has_the_headers_of_the_ingress_and_the_browser():
@@ -100,7 +100,7 @@ def test_which_redirect_acknowledges_a_write(status, location, settings, is_ackn
 
 def test_a_session_id_in_a_redirect_is_no_difference():
     first, second, other = (
-        Answer(_Application(302, path).response) for path in ("/a/1;jsessionid=F0", "/a/2", "/a/new")
+        JourneyResponse(_Application(302, path).response) for path in ("/a/1;jsessionid=F0", "/a/2", "/a/new")
     )
     acknowledgement = Acknowledgement.shared_by([first, second])
     assert (acknowledgement.matches(first), acknowledgement.matches(other)) == (True, False)

@@ -18,11 +18,11 @@ from sim.cluster.probing.http_sender import HttpRequest, HttpResponse, HttpSende
 from sim.cluster.probing.in_pod import relay
 from sim.history import Outcome
 from sim.support.settings.journey_parsing import parse_journeys
-from sim.verify.observers.journeys.answers import Acknowledgement, Answer
+from sim.verify.observers.journeys.answers import Acknowledgement, JourneyResponse
 from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.confidential import secrets_of
 from sim.verify.observers.journeys.counters import ReadCounter
-from sim.verify.observers.journeys.session import Session
+from sim.verify.observers.journeys.session import JourneySession
 
 _ID = "simabcdef00001"
 _TOKEN = "abc.def-0123456789"
@@ -83,7 +83,7 @@ def site():
 
 def _session(site, **settings):
     (journey,) = parse_journeys([{"name": "order", **settings}], Path("sim.toml"))
-    session = Session(Browser(site, journey, secrets_of(journey)))
+    session = JourneySession(Browser(site, journey, secrets_of(journey)))
     assert session.set_up() == []
     return session
 
@@ -165,7 +165,7 @@ def test_a_number_that_a_later_write_gets_again_shows_that_the_first_is_gone(sit
 
 
 def _redirect(location, status=303):
-    return Answer(HttpResponse(status=status, headers=[("location", location)]))
+    return JourneyResponse(HttpResponse(status=status, headers=[("location", location)]))
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.servers.discovered.usage import OTHER_JOBS, Location, Role
+from sim.servers.discovered.usage import OTHER_JOBS, Location, LocationRole
 from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.data.durability import judge_not_drilled
@@ -62,15 +62,15 @@ def _found(workload, role, entry="abc00001"):
     ("candidates", "unsearched", "found", "store"),
     [
         ([STORE], [STORE], {}, STORE),
-        ([STORE], [], _found(STORE, Role.STORED), STORE),
-        ([STORE], [STORE], _found(WEB, Role.TRANSIENT), STORE),
-        ([STORE], [STORE], _found(CACHE, Role.QUEUED), STORE),
-        ([STORE], [STORE], _found(CACHE, Role.TRANSIENT, OTHER_JOBS), STORE),
-        ([STORE], [STORE], _found(_DATABASE, Role.STORED), ""),
-        ([STORE], [STORE], _found(WEB, Role.STORED), ""),
-        ([STORE], [STORE], _found(CACHE, Role.TRANSIENT), ""),
+        ([STORE], [], _found(STORE, LocationRole.STORED), STORE),
+        ([STORE], [STORE], _found(WEB, LocationRole.TRANSIENT), STORE),
+        ([STORE], [STORE], _found(CACHE, LocationRole.QUEUED), STORE),
+        ([STORE], [STORE], _found(CACHE, LocationRole.TRANSIENT, OTHER_JOBS), STORE),
+        ([STORE], [STORE], _found(_DATABASE, LocationRole.STORED), ""),
+        ([STORE], [STORE], _found(WEB, LocationRole.STORED), ""),
+        ([STORE], [STORE], _found(CACHE, LocationRole.TRANSIENT), ""),
         ([STORE], [STORE, _DATABASE], {}, ""),
-        ([STORE, "Deployment shop/graph"], [], _found(STORE, Role.STORED), ""),
+        ([STORE, "Deployment shop/graph"], [], _found(STORE, LocationRole.STORED), ""),
         ([], [STORE], {}, ""),
     ],
     ids=[

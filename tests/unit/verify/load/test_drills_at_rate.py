@@ -7,7 +7,7 @@ from sim.support.settings.objectives import Objective
 from sim.verdict import Status
 from sim.verify.checks.load.drills_at_rate import judge_drills_at_rate
 from sim.verify.checks.load.stages import usual_error_share
-from sim.verify.events.application_load import DrillAtRate, Pods, Restart
+from sim.verify.events.application_load import ContainerRestart, DrillAtRate, Pods
 from tests.unit.verify.load.histories import WEB, judged, stage
 
 OBJECTIVE = Objective(p99_ms=200, rate_per_s=50)
@@ -56,7 +56,10 @@ def test_a_miss_is_an_error_only_with_an_objective_and_a_free_core(shown, with_o
 
 @pytest.mark.parametrize(
     "harm",
-    [{"restarts": (Restart(workload=WEB, container="main", reason="OOMKilled"),)}, {"evidence": "it still failed"}],
+    [
+        {"restarts": (ContainerRestart(workload=WEB, container="main", reason="OOMKilled"),)},
+        {"evidence": "it still failed"},
+    ],
 )
 def test_a_restart_and_a_lasting_failure_miss_any_objective(harm):
     assert outcome(drill(objective=OBJECTIVE, **harm)) == "error"
@@ -73,7 +76,7 @@ def test_nothing_excuses_an_application_that_stays_down(excuse, objective):
 
 @pytest.mark.parametrize(("reason", "expected"), [("livenessProbe", "UNKNOWN"), ("OOMKilled", "error")])
 def test_a_full_machine_may_fail_a_probe_and_ends_no_process(reason, expected):
-    restarts = (Restart(workload=WEB, container="main", reason=reason),)
+    restarts = (ContainerRestart(workload=WEB, container="main", reason=reason),)
     assert outcome(drill({"saturated_s": 20}, objective=OBJECTIVE, restarts=restarts)) == expected
 
 
@@ -135,5 +138,5 @@ def test_the_pods_that_a_rollout_leaves_must_carry_about_as_much_as_all(with_few
 )
 def test_the_advice_follows_from_what_the_pods_did(option, pods, advice):
     (result,) = judged(judge_drills_at_rate, drill({"failed": 20}, option=option, pods=pods))
-    assert advice in result.mend
+    assert advice in result.fix
     assert "at 50 a second" in result.message

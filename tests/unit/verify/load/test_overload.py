@@ -11,7 +11,7 @@ from sim.support.settings.project import find_project
 from sim.verdict import Status
 from sim.verify.checks.load.overload import judge_overload
 from sim.verify.checks.load.stages import held_rate_per_s, next_rate_per_s
-from sim.verify.events.application_load import AfterLoad, BatchErrors, Climb, Restart, WriteCount
+from sim.verify.events.application_load import AfterLoad, BatchErrors, Climb, ContainerRestart, WriteCount
 from sim.verify.options import LiveOptions
 from sim.verify.steps.application_load import _may_send
 from tests.unit.verify.checks.conditions.histories import verdicts
@@ -22,7 +22,7 @@ FAILING = {"failed": 50}
 THROTTLED = {"containers": use(cores=0.1, limit_cores=0.1, throttled_share=0.9)}
 KILLED = {"containers": use(oom_kills=1, limit_bytes=MIB)}
 BUSY = {"machine_share": 0.95}
-OOM = (Restart(workload=WEB, container="main", reason="OOMKilled"),)
+OOM = (ContainerRestart(workload=WEB, container="main", reason="OOMKilled"),)
 
 
 def climb(*stages, objective=None):

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from sim.cluster.probing.http_clients import HttpAnswer, HttpClient
+from sim.cluster.probing.http_clients import HttpClient, RequestOutcome
 from sim.cluster.resources import EVENTS, PODS
 from sim.history import Outcome, only
 from sim.verify.drills.drill import Attempt
@@ -51,9 +51,9 @@ def test_paths_come_from_probes_ingresses_and_urls() -> None:
 
 
 def test_in_the_users_cluster_only_probe_paths_and_the_url_are_requested() -> None:
-    remit: Any = object()
+    authorization: Any = object()
     lines = request_lines(
-        SHOP, SHOP.workloads, LiveOptions(url="http://web/given", urls=("http://web/a",), shared=remit)
+        SHOP, SHOP.workloads, LiveOptions(url="http://web/given", urls=("http://web/a",), shared=authorization)
     )
     assert [each.rpartition(" ")[2] for each in lines[2:]] == ["/given", "/healthz"]
 
@@ -105,9 +105,11 @@ def test_only_the_program_that_stays_broken_is_restarted_and_not_its_clients(
             sample.put(PODS, pod_of(API, 1, containerStatuses=[_RUNNING]))
         return b""
 
-    def answers(_relay: object, clients: Sequence[HttpClient], _clock: object) -> list[HttpAnswer]:
+    def answers(_relay: object, clients: Sequence[HttpClient], _clock: object) -> list[RequestOutcome]:
         status = 503 if sample.time.at_s < heals_s and sample.store(PODS).get("shop", "api-0") else 200
-        return [HttpAnswer(n, 0, 0.0, 0.0, status, "", kept_alive=False, retried=False) for n in range(len(clients))]
+        return [
+            RequestOutcome(n, 0, 0.0, 0.0, status, "", kept_alive=False, retried=False) for n in range(len(clients))
+        ]
 
     sample.answer = replace_pod
     monkeypatch.setattr(requesting, "all_answers", answers)
@@ -128,9 +130,9 @@ def test_a_drill_begins_once_the_ready_pods_are_routed_to(
     sample = Sample(shared=False)
     platform, began_s = sample.run(WEB, service("web", 80)), sample.time.at_s
 
-    def answers(_relay: object, clients: Sequence[HttpClient], _clock: object) -> list[HttpAnswer]:
+    def answers(_relay: object, clients: Sequence[HttpClient], _clock: object) -> list[RequestOutcome]:
         now = (0, failure) if sample.time.at_s - began_s < for_s else (200, "")
-        return [HttpAnswer(n, 0, 0.0, 0.0, *now, kept_alive=False, retried=False) for n in range(len(clients))]
+        return [RequestOutcome(n, 0, 0.0, 0.0, *now, kept_alive=False, retried=False) for n in range(len(clients))]
 
     monkeypatch.setattr(requesting, "all_answers", answers)
     routes = requesting.Routes(routes_of(platform.inventory, platform.workloads, LiveOptions()))
@@ -194,10 +196,10 @@ def test_a_path_counts_although_kube_proxy_was_late(
     sample = Sample(shared=False)
     platform = sample.run(WEB, service("web", 80))
 
-    def answers(_relay: object, clients: Sequence[HttpClient], _clock: object) -> list[HttpAnswer]:
+    def answers(_relay: object, clients: Sequence[HttpClient], _clock: object) -> list[RequestOutcome]:
         now = status if sample.time.at_s < early_s else 200
         return [
-            HttpAnswer(number, 0, 0.0, 0.0, now, "refused" * (not now), kept_alive=False, retried=False)
+            RequestOutcome(number, 0, 0.0, 0.0, now, "refused" * (not now), kept_alive=False, retried=False)
             for number in range(len(clients))
         ]
 
@@ -219,9 +221,9 @@ def test_a_path_that_times_out_is_asked_again_while_its_program_warms_up(monkeyp
         for _ in range(client.count):
             if sample.time.at_s - began_s < warm_up_s:
                 clock.sleep_s(5.0)
-                yield HttpAnswer(0, 0, 0.0, 5.0, 0, "timeout", kept_alive=False, retried=False)
+                yield RequestOutcome(0, 0, 0.0, 5.0, 0, "timeout", kept_alive=False, retried=False)
             else:
-                yield HttpAnswer(0, 0, 0.0, 0.0, 200, "", kept_alive=False, retried=False)
+                yield RequestOutcome(0, 0, 0.0, 0.0, 200, "", kept_alive=False, retried=False)
 
     monkeypatch.setattr(requesting, "all_answers", answers)
     found = requesting.first_answers(platform, routes_of(platform.inventory, platform.workloads, LiveOptions())[:1])

@@ -16,7 +16,7 @@ from sim.services.gateway.openapi import document
 from sim.services.gateway.published import published_routes
 from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.events import operations as ops
-from sim.verify.observers.journey_drafts.site import Site
+from sim.verify.observers.journey_drafts.site import CrawledSite
 from sim.verify.report.journey_drafts import drafts_in
 from tests.unit.samples.verifications.verify_live_sample import seen
 
@@ -29,7 +29,7 @@ def _draft(pages: dict[str, str]) -> tuple[Any, list[str]]:
         asked.append(target)
         return HttpResponse(status=200 if target in pages else 404, body=pages.get(target, "").encode())
 
-    draft = Site("http://web.shop", {"web.shop"}, get).draft()
+    draft = CrawledSite("http://web.shop", {"web.shop"}, get).draft()
     if draft is None:
         return None, asked
     text = drafts_in([seen(ops.JOURNEY_DRAFT, "Service shop/web", draft=asdict(draft))])

@@ -11,7 +11,7 @@ from sim.acceptance import parse_acceptances
 from sim.cluster.resources import PODS
 from sim.history import Outcome
 from sim.result import Result
-from sim.servers.discovered.usage_access import Rejection, Rejections, Session
+from sim.servers.discovered.usage_access import ClientSession, Rejection, Rejections
 from sim.servers.mysql import ledger
 from sim.verify.causes.tracer import Tracer
 from sim.verify.checks.acceptance import with_acceptances
@@ -26,7 +26,7 @@ from tests.unit.samples.verifications.verify_live_sample import deployment, env,
 _WEB = "Deployment shop/web"
 _DENIED = "ERROR Access denied for user 'web'@'10.0.0.8'"
 _FAILS = JOURNEY_FAILS.failed(_WEB, "It answered 500.")
-_OF_THE_WORKER = [Session(address="10.0.0.9", port=1)]
+_OF_THE_WORKER = [ClientSession(address="10.0.0.9", port=1)]
 
 
 def _judge(monkeypatch: pytest.MonkeyPatch, log="ERROR 500", told=(), sessions=(), known=_FAILS) -> list[Result]:

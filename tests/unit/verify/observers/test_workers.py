@@ -11,7 +11,7 @@ import pytest
 
 from sim.cluster.resources import PODS
 from sim.history import only
-from sim.servers.discovered.usage_access import Rejection, Rejections, Session, Waits
+from sim.servers.discovered.usage_access import ClientSession, Rejection, Rejections, Waits
 from sim.servers.redis import ledger
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import DrillFacts
@@ -25,7 +25,7 @@ from tests.unit.samples.verifications.verify_live_sample import Object, deployme
 _ADDRESS = "10.0.0.9"
 _RUNNING = [{"name": "main", "restartCount": 0, "started": True, "state": {"running": {}}}]
 _WORKER = deployment("worker", env=env(REDIS_HOST="store"))
-_IDLE = Session(address=_ADDRESS, port=1, idle_s=30.0)
+_IDLE = ClientSession(address=_ADDRESS, port=1, idle_s=30.0)
 _POLLING, _CONSUMING = replace(_IDLE, idle_s=0.0), replace(_IDLE, waits=Waits.JOBS)
 _SUBSCRIBED = replace(_IDLE, waits=Waits.NOTIFICATIONS)
 _PING_WITHOUT_PASSWORD = {"exec": {"command": ["redis-cli", "-h", "store", "ping"]}}
@@ -39,7 +39,7 @@ class _Shop:
         self.platform = self.sample.run(worker, deployment("store", "redis:7"), service("store", 6379), *more)
         self.sample.put(PODS, pod_of(worker, 0, podIP=_ADDRESS, containerStatuses=_RUNNING, **status))
         self.sample.answer = self._replace_pod
-        self.sessions: Callable[[], Sequence[Session]] = list
+        self.sessions: Callable[[], Sequence[ClientSession]] = list
         self.rejected_s: Sequence[float] = ()
         assert ledger.LEDGER.usage
         usage = replace(
@@ -61,7 +61,7 @@ class _Shop:
     def recorded(self, *operations: str) -> list[str]:
         return [each.op for each in self.platform.recorder.history if each.op in operations]
 
-    def drill(self, after: Sequence[Session], from_s: float = 0.0) -> list[str]:
+    def drill(self, after: Sequence[ClientSession], from_s: float = 0.0) -> list[str]:
         platform, needs = self.platform, needs_of(self.platform)
         workers = watch_workers(platform, platform.recorder, needs)
         turn = Disturbance(platform.recorder, DrillFacts(""), [platform.real_servers()[0].workload])
@@ -130,7 +130,11 @@ def test_what_an_earlier_pod_did_from_the_same_address_does_not_count(monkeypatc
     ],
 )
 def test_a_worker_is_expected_to_do_again_what_it_did_by_itself(
-    monkeypatch: pytest.MonkeyPatch, before: Session, after: list[Session], from_s: float, expected: list[str]
+    monkeypatch: pytest.MonkeyPatch,
+    before: ClientSession,
+    after: list[ClientSession],
+    from_s: float,
+    expected: list[str],
 ) -> None:
     shop = _Shop(monkeypatch)
     shop.sessions = lambda: [before]
@@ -141,7 +145,7 @@ def test_a_worker_is_expected_to_do_again_what_it_did_by_itself(
 
 @pytest.mark.parametrize(("before", "expected"), [(_POLLING, []), (_SUBSCRIBED, []), (_CONSUMING, [ops.STUCK])])
 def test_a_program_with_a_service_may_wait_for_its_next_request(
-    monkeypatch: pytest.MonkeyPatch, before: Session, expected: list[str]
+    monkeypatch: pytest.MonkeyPatch, before: ClientSession, expected: list[str]
 ) -> None:
     shop = _Shop(monkeypatch, service("worker", 80))
     shop.sessions = lambda: [before]

@@ -29,9 +29,9 @@ from sim.verify.report.formats.causes_text import News
 from sim.verify.report.formats.document import render_json
 from sim.verify.report.formats.markdown import render_markdown
 from sim.verify.report.formats.sarif import render_sarif
-from sim.verify.report.formats.terminal import View
+from sim.verify.report.formats.terminal import TerminalView
 from sim.verify.report.model import Against, Report
-from sim.verify.report.repeat_command import Command
+from sim.verify.report.repeat_command import RepeatCommand
 from sim.verify.report.rows import ServerRow
 from tests.bench.manifests.causes import large_report
 from tests.unit.samples.auditing import audit_manifests
@@ -94,7 +94,7 @@ def _report(*results: Result) -> Report:
 
 
 def _screen(report: Report, *, everything: bool = False) -> str:
-    view = View(80, everything=everything, command="sim verify k8s")
+    view = TerminalView(80, everything=everything, command="sim verify k8s")
     return click.unstyle(view.text(report, Path("reports/verify/latest/index.html")))
 
 
@@ -122,7 +122,7 @@ def _unreachable(variable: str, host: str, problem: Problem) -> Result:
         (_unreachable("CACHE_URL", "cache.shop.svc", Problem.NAME_NOT_FOUND), "host-without-service"),
         (_unreachable("MAIL", "mail", Problem.NAME_NOT_FOUND), "host-unreachable/the-name-does-not-resolve"),
         (WRITES_LOST.failed(_DB, "Lost.", facts=Facts(problem=Problem.NO_PVC)), "data-not-persistent/mysql"),
-        (WRITES_LOST.failed(_DB, "Lost.", mend="Keep /data on a PersistentVolumeClaim."), "writes-lost/mysql"),
+        (WRITES_LOST.failed(_DB, "Lost.", fix="Keep /data on a PersistentVolumeClaim."), "writes-lost/mysql"),
     ],
 )
 def test_a_live_failure_joins_a_cause_only_with_evidence(audited: list[Result], effect: Result, key: str) -> None:
@@ -138,10 +138,10 @@ def test_a_vague_failure_has_the_fix_and_the_line_of_step_1(audited: list[Result
     against = replace(report, against=Against("main", compare_results(audited, report.results)))
     for each in (report, against):
         cause = causes_of(each)[0]
-        assert (cause.fix, cause.places, cause.severity) == (missing.mend, (missing.place,), Severity.ERROR)
-        assert NOT_STARTED.mend not in _screen(each) + render_markdown(each)
+        assert (cause.fix, cause.places, cause.severity) == (missing.fix, (missing.place,), Severity.ERROR)
+        assert NOT_STARTED.fix not in _screen(each) + render_markdown(each)
     assert len(causes_of(against)) == 1
-    assert missing.mend in json.loads(render_sarif(against))["runs"][0]["results"][0]["message"]["text"]
+    assert missing.fix in json.loads(render_sarif(against))["runs"][0]["results"][0]["message"]["text"]
 
 
 def test_an_unknown_leaves_the_sarif_run_successful() -> None:
@@ -218,7 +218,7 @@ def test_the_end_fits_one_screen_and_all_has_everything() -> None:
 
 def test_the_last_screen_says_why_there_is_no_verdict() -> None:
     warnings = [each for each in large_report(11).results if each.severity is Severity.WARNING]
-    screen = _screen(_report(*warnings, unfinished(Step.STARTS).unknown("", "No engine.", mend="sim doctor")))
+    screen = _screen(_report(*warnings, unfinished(Step.STARTS).unknown("", "No engine.", fix="sim doctor")))
     assert ("No engine." in screen, "Try: sim doctor" in screen, len(screen.splitlines()) <= 23) == (True, True, True)
 
 
@@ -244,7 +244,7 @@ def test_fixes_are_in_every_format_and_text_stays_text() -> None:
     fix = Fix("A <b>PVC</b>\x1b[2J", (), ("db.yaml",), FixState.PROVED, "the present rows", "9 lost", "0 lost")
     missing = _AUDIT["reference-missing"].failed("Pod <i>@all\x1b[2J", "Secret a is absent", place=Place("`<i>\x1b", 1))
     report = replace(_report(missing), fixes=(fix,))
-    raw, markdown = View(80, everything=False).text(report, Path("r/index.html")), render_markdown(report)
+    raw, markdown = TerminalView(80, everything=False).text(report, Path("r/index.html")), render_markdown(report)
     for text in (click.unstyle(raw), markdown):
         assert all(each in text for each in ("PROVED", "Before: 9 lost", "After: 0 lost", "Cost: the present rows"))
     assert "\x1b[2J" not in raw + markdown
@@ -275,7 +275,7 @@ def test_each_title_names_its_own_problem() -> None:
 
 def _with_long_repeats(*results: Result) -> Report:
     repeats = tuple(Repeat(result.key, result.rule.step) for result in results)
-    return replace(_report(*results), command=Command(f"sim verify {'folder/' * 40}"), repeats=repeats)
+    return replace(_report(*results), command=RepeatCommand(f"sim verify {'folder/' * 40}"), repeats=repeats)
 
 
 def _failing_workloads(count: int) -> list[Result]:
@@ -338,10 +338,10 @@ def test_the_last_screen_says_what_the_patch_costs_and_leaves() -> None:
 
 
 def test_a_fix_names_its_workloads_where_those_of_a_cause_need_different_ones() -> None:
-    web = SINGLE_POINT.failed(_WEB, "It has one pod.", mend="Add a pod.")
+    web = SINGLE_POINT.failed(_WEB, "It has one pod.", fix="Add a pod.")
     uploads = replace(web, subject="Deployment shop/uploads")
     assert "Fix: Add a pod." in _screen(_report(web, uploads))
-    mixed = _report(web, replace(uploads, mend="Move its data."))
+    mixed = _report(web, replace(uploads, fix="Move its data."))
     assert "Fix: For web: Add a pod." in _screen(mixed)
     for text in (_screen(mixed, everything=True), render_markdown(mixed)):
         assert "Fix: For uploads: Move its data." in text

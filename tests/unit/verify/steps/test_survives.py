@@ -10,12 +10,12 @@ import pytest
 from sim.cluster.resources import PODS
 from sim.errors import RigError
 from sim.history import Outcome
-from sim.verify.drills.drill import Attempt, Target
+from sim.verify.drills.drill import Attempt, DrillTarget
 from sim.verify.drills.faults import kill
-from sim.verify.drills.lane import Lane
 from sim.verify.drills.runner import DrillRunner
-from sim.verify.drills.schedule import Schedule, Turn
+from sim.verify.drills.schedule import Schedule, ScheduledTurn
 from sim.verify.drills.survey import Survey
+from sim.verify.drills.track import Track
 from sim.verify.events import operations as ops
 from sim.verify.options import LiveOptions
 from sim.verify.steps.drill_site import still_running
@@ -75,11 +75,13 @@ def test_drills_are_counted_without_gaps_and_keep_their_turns_in_the_history():
     platform = replace(Sample(shared=False).run(WEB, deployment("dropped-out")), say=lines.append)
     workloads = {workload.name: workload for workload in platform.workloads}
     names = enumerate(("web", "dropped-out", "web", "web"), 1)
-    schedule = Schedule(turns=[Turn(kill.DRILL, [Target(workloads[name], ())], 0, number) for number, name in names])
+    schedule = Schedule(
+        turns=[ScheduledTurn(kill.DRILL, [DrillTarget(workloads[name], ())], 0, number) for number, name in names]
+    )
     runner = _runner(platform, [workloads["web"]], Mock())
     attempts = Mock()
 
-    Lane(runner=runner, schedule=schedule, attempts=attempts, unconfirmed=list, after_turn=lambda: None).work()
+    Track(runner=runner, schedule=schedule, attempts=attempts, unconfirmed=list, after_turn=lambda: None).work()
 
     assert lines == ["drill 1 of 4", "drill 2 of 3", "drill 3 of 3"]
     assert [call.args[1] for call in attempts.run_until_decided.call_args_list] == [1, 3, 4]
@@ -98,7 +100,7 @@ def test_no_fault_follows_if_the_error_limit_is_exceeded_while_a_backlog_is_buil
         if exceeds_limit and watch.fault_begins.called:
             raise RigError("too many requests have failed")
 
-    attempt = Attempt(platform, platform.recorder, [Target(platform.workloads[0], ())], check)
+    attempt = Attempt(platform, platform.recorder, [DrillTarget(platform.workloads[0], ())], check)
     with pytest.raises(RigError, match=ending):
         _runner(platform, list(platform.workloads), clients)._attempt(drill, attempt)
 

@@ -5,22 +5,22 @@ from __future__ import annotations
 from dataclasses import replace
 
 from sim.history import Outcome
-from sim.verify.events.clients import Request
+from sim.verify.events.clients import ServiceRequest
 from sim.verify.events.journeys import JourneyTried, JourneyWrite
-from sim.verify.events.symptoms import Disturbed, Kind, Symptom, WatchEnded
+from sim.verify.events.symptoms import Disturbed, Symptom, SymptomKind, WatchEnded
 from tests.unit.verify.symptoms.histories import BLOG, DB, WEB
 
 END = WatchEnded(t_s=300, target="", outcome=Outcome.OK, step=3, pods=3, succeeded=("Pod shop/mail-*",))
-ANY = Symptom(t_s=110, target=WEB, outcome=Outcome.FAILED, kind=Kind.EXIT, name="web-0", container="main")
+ANY = Symptom(t_s=110, target=WEB, outcome=Outcome.FAILED, kind=SymptomKind.EXIT, name="web-0", container="main")
 CRASH = replace(ANY, exit_code=1, ran_s=90, log="connected to db\nKeyError: 'total'")
 CUT_OFF = replace(CRASH, log="OperationalError: MySQL server has gone away")
 OOM = replace(CRASH, exit_code=137, reason="OOMKilled", log="")
-UNREADY = replace(ANY, kind=Kind.UNREADY, reason="Unhealthy", probe="readinessProbe", duration_s=4)
+UNREADY = replace(ANY, kind=SymptomKind.UNREADY, reason="Unhealthy", probe="readinessProbe", duration_s=4)
 SLOW = replace(UNREADY, timeout_s=3)
-KILL = replace(UNREADY, kind=Kind.PROBE_KILL, probe="livenessProbe", duration_s=0)
-STUCK = replace(ANY, kind=Kind.NOT_STARTED, created="Pod shop/job-*", reason="FailedMount", lasts=True)
-FAILED = replace(ANY, kind=Kind.FAILED, created="Job shop/job-*", reason="BackoffLimitExceeded")
-REQUEST = Request(
+KILL = replace(UNREADY, kind=SymptomKind.PROBE_KILL, probe="livenessProbe", duration_s=0)
+STUCK = replace(ANY, kind=SymptomKind.NOT_STARTED, created="Pod shop/job-*", reason="FailedMount", lasts=True)
+FAILED = replace(ANY, kind=SymptomKind.FAILED, created="Job shop/job-*", reason="BackoffLimitExceeded")
+REQUEST = ServiceRequest(
     target="Service shop/web",
     outcome=Outcome.FAILED,
     port=80,

@@ -9,7 +9,7 @@ import pytest
 from sim.history import Outcome
 from sim.not_checked import NotChecked
 from sim.result import Severity, Step
-from sim.verify.checks.judge import Evidence, judge_step
+from sim.verify.checks.judge import VerifyEvidence, judge_step
 from sim.verify.checks.survives.clients.reconnects import NO_RECONNECT
 from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.symptoms.account import judge_symptoms
@@ -17,7 +17,7 @@ from sim.verify.events import operations as ops
 from sim.verify.events.drills import Healing
 from sim.verify.events.journeys import JourneyCounted
 from sim.verify.events.start import Guess
-from sim.verify.events.symptoms import Kind
+from sim.verify.events.symptoms import SymptomKind
 from tests.unit.verify.symptoms.account_helpers import (
     ANY,
     CRASH,
@@ -38,7 +38,7 @@ from tests.unit.verify.symptoms.account_helpers import (
 from tests.unit.verify.symptoms.histories import BLOG, DB, INVENTORY, WEB, history_of, not_passed, running_in
 
 EARLY = replace(CRASH, has_started=False, ran_s=2)
-EVENT = replace(ANY, kind=Kind.WARNING, reason="FailedMount")
+EVENT = replace(ANY, kind=SymptomKind.WARNING, reason="FailedMount")
 NO_ANSWER = replace(REQUEST, status=0, failure="refused")
 COUNT = JourneyCounted(t_s=129, target="Journey a", outcome=Outcome.OK, hit=(DB,), when="")
 HEALED = Healing(target=WEB, outcome=Outcome.OK, name="kill", phase="heal")
@@ -99,8 +99,8 @@ _CASES = {
     "lost in its own fault": ([SLOW, *at(HEALED, 112), fault(WEB)], ""),
     "and again after its recovery": ([*at(SLOW, 125), *at(HEALED, 112), fault(WEB)], "warning probe-fails"),
     "a timeout under sim's load": ([SLOW, fault()], ""),
-    "two failed probes": (at(replace(KILL, kind=Kind.PROBE_FAILURE), 50, 60), ""),
-    "three": (at(replace(KILL, kind=Kind.PROBE_FAILURE), 50, 60, 70), "warning probe-fails"),
+    "two failed probes": (at(replace(KILL, kind=SymptomKind.PROBE_FAILURE), 50, 60), ""),
+    "three": (at(replace(KILL, kind=SymptomKind.PROBE_FAILURE), 50, 60, 70), "warning probe-fails"),
     "a restart for a wrong answer": ([KILL], "error probe-fails"),
     "for a rate limit": ([replace(KILL, message="HTTP probe failed with statuscode: 429")], "UNKNOWN probe-fails"),
     "for a late one": ([replace(KILL, timeout_s=3)], "warning probe-fails"),
@@ -197,7 +197,7 @@ def test_without_a_watch_nothing_is_said_to_be_explained() -> None:
 
 
 def _step(step: Step, *events) -> str:
-    results = judge_step(step, [step], Evidence(history_of(*events), INVENTORY, None), finished=True)
+    results = judge_step(step, [step], VerifyEvidence(history_of(*events), INVENTORY, None), finished=True)
     return not_passed(result for result in results if result.subject)
 
 

@@ -8,7 +8,7 @@ from sim.history import Outcome
 from sim.manifests.discover.connections.ingress_routes import ingress_routes
 from sim.not_checked import NotChecked
 from sim.verify.checks.symptoms.routes import judge_routes
-from sim.verify.events.routes import Reply, RouteChecked, Source
+from sim.verify.events.routes import Reply, RouteChecked, RouteSource
 from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, made, service
 from tests.unit.verify.symptoms.histories import WEB, history_of, not_passed, running_in
 
@@ -65,7 +65,7 @@ def _replies(*answers: int | str) -> tuple[Reply, ...]:
     return tuple(replies)
 
 
-def _judged(source: Source, answers, fields: dict, **of_web) -> str:
+def _judged(source: RouteSource, answers, fields: dict, **of_web) -> str:
     route = RouteChecked(
         **{"target": WEB, "outcome": Outcome.OK, "name": "a.test/a"} | fields, source=source, replies=_replies(*answers)
     )
@@ -80,33 +80,38 @@ _BUSY = {"contention": ((0, 30, 0.8, 0, 0),)}
 @pytest.mark.parametrize(
     ("source", "answers", "fields", "expected"),
     [
-        (Source.URL, [200, 302], {}, ""),
-        (Source.URL, [401], {}, ""),
-        (Source.URL, [404], {}, "error url-fails"),
-        (Source.URL, [500], _BUSY, "error url-fails"),
-        (Source.URL, ["timeout"], _BUSY, "UNKNOWN url-fails"),
-        (Source.URL, ["timeout"], {"contention": ((0, 30, 0.2, 0, 0),)}, "error url-fails"),
-        (Source.URL, [], {}, "UNKNOWN url-fails"),
-        (Source.URL, [], {"outcome": Outcome.INDETERMINATE}, "UNKNOWN url-fails"),
-        (Source.URL, [], {"outcome": Outcome.INDETERMINATE, "not_checked": NotChecked.PROTOCOL}, "unchecked url-fails"),
-        (Source.GUESS, [404], {}, ""),
-        (Source.GUESS, [501], {}, ""),
-        (Source.GUESS, [200, 404], {}, "error requests-fail"),
-        (Source.GUESS, [500], {}, "error requests-fail"),
-        (Source.GUESS, ["timeout"], {}, "warning requests-fail"),
-        (Source.INGRESS, [404], _PREFIX, "warning route-not-served"),
-        (Source.INGRESS, [404], _PREFIX | {"has_path_below": True}, ""),
-        (Source.INGRESS, [404], {}, "error route-fails"),
-        (Source.INGRESS, [405], {}, ""),
-        (Source.INGRESS, [502], _PREFIX, "error route-fails"),
-        (Source.INGRESS, [400], {"other_hosts": _replies(200)}, "error route-fails"),
-        (Source.INGRESS, [400], {"other_hosts": _replies(400)}, "warning route-not-served"),
-        (Source.INGRESS, [400], {"other_hosts": _replies(429)}, "warning route-not-served"),
-        (Source.INGRESS, [400], {"other_hosts": _replies(503)}, "warning route-not-served"),
-        (Source.INGRESS, ["not HTTP"], {"speaks_http": False}, "UNKNOWN route-fails"),
+        (RouteSource.URL, [200, 302], {}, ""),
+        (RouteSource.URL, [401], {}, ""),
+        (RouteSource.URL, [404], {}, "error url-fails"),
+        (RouteSource.URL, [500], _BUSY, "error url-fails"),
+        (RouteSource.URL, ["timeout"], _BUSY, "UNKNOWN url-fails"),
+        (RouteSource.URL, ["timeout"], {"contention": ((0, 30, 0.2, 0, 0),)}, "error url-fails"),
+        (RouteSource.URL, [], {}, "UNKNOWN url-fails"),
+        (RouteSource.URL, [], {"outcome": Outcome.INDETERMINATE}, "UNKNOWN url-fails"),
+        (
+            RouteSource.URL,
+            [],
+            {"outcome": Outcome.INDETERMINATE, "not_checked": NotChecked.PROTOCOL},
+            "unchecked url-fails",
+        ),
+        (RouteSource.GUESS, [404], {}, ""),
+        (RouteSource.GUESS, [501], {}, ""),
+        (RouteSource.GUESS, [200, 404], {}, "error requests-fail"),
+        (RouteSource.GUESS, [500], {}, "error requests-fail"),
+        (RouteSource.GUESS, ["timeout"], {}, "warning requests-fail"),
+        (RouteSource.INGRESS, [404], _PREFIX, "warning route-not-served"),
+        (RouteSource.INGRESS, [404], _PREFIX | {"has_path_below": True}, ""),
+        (RouteSource.INGRESS, [404], {}, "error route-fails"),
+        (RouteSource.INGRESS, [405], {}, ""),
+        (RouteSource.INGRESS, [502], _PREFIX, "error route-fails"),
+        (RouteSource.INGRESS, [400], {"other_hosts": _replies(200)}, "error route-fails"),
+        (RouteSource.INGRESS, [400], {"other_hosts": _replies(400)}, "warning route-not-served"),
+        (RouteSource.INGRESS, [400], {"other_hosts": _replies(429)}, "warning route-not-served"),
+        (RouteSource.INGRESS, [400], {"other_hosts": _replies(503)}, "warning route-not-served"),
+        (RouteSource.INGRESS, ["not HTTP"], {"speaks_http": False}, "UNKNOWN route-fails"),
     ],
 )
-def test_what_is_declared_must_work(source: Source, answers, fields: dict, expected: str) -> None:
+def test_what_is_declared_must_work(source: RouteSource, answers, fields: dict, expected: str) -> None:
     assert _judged(source, answers, fields) == expected
 
 
@@ -114,4 +119,4 @@ def test_what_is_declared_must_work(source: Source, answers, fields: dict, expec
     ("log", "outcome"), [("ERROR no such table: orders", "UNKNOWN"), ("", "UNKNOWN"), ("KeyError: 'total'", "error")]
 )
 def test_a_stand_in_for_the_migration_explains_only_what_it_can(log: str, outcome: str) -> None:
-    assert _judged(Source.URL, [500], {"log": log}, skipped_jobs=("migrate",)) == f"{outcome} url-fails"
+    assert _judged(RouteSource.URL, [500], {"log": log}, skipped_jobs=("migrate",)) == f"{outcome} url-fails"

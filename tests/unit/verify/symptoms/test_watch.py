@@ -8,9 +8,9 @@ from sim.cluster.resources import EVENTS, JOBS, PODS
 from sim.result import Step
 from sim.support.contention import Contention, Period
 from sim.verify.checks.contention import doubt_of
-from sim.verify.checks.telling_lines import shortened, telling_lines
+from sim.verify.checks.log_excerpts import shortened, significant_lines
 from sim.verify.cluster.not_ready import cause_of
-from sim.verify.events.symptoms import Kind, Symptom
+from sim.verify.events.symptoms import Symptom, SymptomKind
 from sim.verify.observers.http.http_requests import Routes
 from sim.verify.observers.last_look import take_last_look
 from tests.unit.samples.verifications.verify_cluster_sample import Sample, pod_of
@@ -73,7 +73,7 @@ def test_a_healthy_run_has_no_symptom_and_hardly_waits() -> None:
 def test_a_crash_is_given_the_time_to_recur_unless_it_lost_a_connection(log: bytes, expected_s: int) -> None:
     (crash,), waited_s = _watched((PODS, pod_of(WEB, 0, **_status(2))), log=log)
     assert (crash.kind, crash.t_s, crash.ran_s, crash.log, crash.has_started) == (
-        Kind.EXIT,
+        SymptomKind.EXIT,
         100,
         60,
         log.decode(),
@@ -89,15 +89,15 @@ def test_a_kill_by_a_probe_is_no_crash() -> None:
         (PODS, pod_of(WEB, 0, **_status(2))),
     )
     assert [(symptom.kind, symptom.timeout_s) for symptom in symptoms] == [
-        (Kind.PROBE_FAILURE, 1),
-        (Kind.PROBE_KILL, 3),
+        (SymptomKind.PROBE_FAILURE, 1),
+        (SymptomKind.PROBE_KILL, 3),
     ]
 
 
 @pytest.mark.parametrize("recovers", [True, False])
 def test_lost_readiness_lasts_unless_it_returns(*, recovers: bool) -> None:
     (unready,), _ = _watched(*((PODS, pod_of(WEB, 0, **_status(1, ready=ready))) for ready in (False, recovers)))
-    assert (unready.kind, unready.lasts) == (Kind.UNREADY, not recovers)
+    assert (unready.kind, unready.lasts) == (SymptomKind.UNREADY, not recovers)
 
 
 @pytest.mark.parametrize(
@@ -118,7 +118,7 @@ def test_any_pod_in_the_namespace_counts_but_in_the_users_cluster_only_an_owned_
     )
 
 
-@pytest.mark.parametrize(("condition", "kinds"), [("Complete", set()), ("Failed", {Kind.FAILED})])
+@pytest.mark.parametrize(("condition", "kinds"), [("Complete", set()), ("Failed", {SymptomKind.FAILED})])
 def test_a_failed_attempt_is_forgotten_once_its_job_completes(condition: str, kinds: set) -> None:
     job = {"metadata": {"name": "task", "namespace": "shop", "uid": "task"}, "status": {"failed": 1}}
     ended = job | {"status": {"conditions": [{"type": condition, "status": "True", "reason": "Any"}]}}
@@ -150,9 +150,9 @@ def test_a_wait_makes_up_for_contention_and_only_what_it_cannot_is_excused(share
 def test_the_exception_is_quoted_and_not_its_frames_or_the_access_log() -> None:
     exception = 'org.postgresql.util.PSQLException: relation "owners" does not exist'
     frames = ["\tat org.example.ErrorValve.invoke(ErrorValve.java:93)"] * 40
-    assert telling_lines("\n".join([exception, *frames])) == [exception]
+    assert significant_lines("\n".join([exception, *frames])) == [exception]
     log = "\n".join([exception, *frames, *["GET /error 200"] * 60])
-    assert telling_lines(log, 2) == [exception, "GET /error 200"]
+    assert significant_lines(log, 2) == [exception, "GET /error 200"]
     assert shortened(log, 200).startswith(exception)
     assert len(shortened(log, 200)) <= 200
 
@@ -170,8 +170,8 @@ def test_a_command_that_never_executes_is_a_crash_loop_like_any_other(restarts: 
     assert bool(cause_of({}, [pod_of(WEB, 0, **status)], []).seen_at_s) is is_definite
 
 
-@pytest.mark.parametrize(("later_s", "kind"), [(10, Kind.PROBE_KILL), (100, Kind.EXIT)])
-def test_a_clean_exit_long_after_a_failed_probe_is_no_kill(later_s: int, kind: Kind) -> None:
+@pytest.mark.parametrize(("later_s", "kind"), [(10, SymptomKind.PROBE_KILL), (100, SymptomKind.EXIT)])
+def test_a_clean_exit_long_after_a_failed_probe_is_no_kill(later_s: int, kind: SymptomKind) -> None:
     sample = Sample(shared=False)
     watch = sample.run(WEB).symptoms
     watch.start()

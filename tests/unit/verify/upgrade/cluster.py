@@ -14,10 +14,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from sim.cluster.api import NOT_FOUND, Answer
+from sim.cluster.api import NOT_FOUND, ApiResponse
 from sim.cluster.drilled import Provided
 from sim.cluster.inspection.health import holds_updates_back
-from sim.cluster.probing.http_clients import HttpAnswer
+from sim.cluster.probing.http_clients import RequestOutcome
 from sim.cluster.resources import CONFIG_MAPS, NAMESPACES, NETWORK_POLICIES, PODS, SECRETS, SERVICES, Resource, name_of
 from sim.errors import Refused, Unreachable
 from sim.history import Outcome
@@ -27,7 +27,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.result import Result, Step, StepRun
 from sim.servers.discovered.login import Login
 from sim.servers.protocols.messaging_protocol import OperationResult
-from sim.verify.checks.judge import Evidence
+from sim.verify.checks.judge import VerifyEvidence
 from sim.verify.cluster.server_access import login_to
 from sim.verify.cluster.view import CONTROLLERS, owner_of
 from sim.verify.context import Hooks, RunState, Verification
@@ -101,7 +101,7 @@ class Cluster(Sample):
     directories: dict[str, _DataDirectory] = field(default_factory=dict)
     _numbers: Iterator[int] = field(default_factory=itertools.count)
 
-    def request(self, method, path, body=None, parameters=(), **_options) -> Answer:
+    def request(self, method, path, body=None, parameters=(), **_options) -> ApiResponse:
         """Discovery, creation and server-side apply."""
         if method == "GET":
             answer = {"resources": [{"name": kind.plural, "kind": kind.kind, "namespaced": True} for kind in _SERVED]}
@@ -110,7 +110,7 @@ class Cluster(Sample):
         else:
             self._note("dry-run" if "dryRun" in parameters else "apply", body["kind"], name_of(body))
             answer = {"metadata": {"managedFields": []}}
-        return Answer(b"" if path.endswith("/log") else json.dumps(answer).encode(), {})
+        return ApiResponse(b"" if path.endswith("/log") else json.dumps(answer).encode(), {})
 
     def get(self, resource, namespace, name) -> Object | None:
         return self.store(resource).get(namespace, name)
@@ -158,14 +158,14 @@ class Cluster(Sample):
             raise Refused("Access denied.", "1045")
         return directory.ledgers[name]
 
-    def answers(self, clients, clock) -> list[HttpAnswer]:
+    def answers(self, clients, clock) -> list[RequestOutcome]:
         """A Service's address answers 200."""
         images = {pod["status"]["podIP"]: _image_of(pod) for pod in self.items(PODS)}
         answers = []
         for number, client in enumerate(clients):
             status = {ANSWERS_500: 500, ANSWERS_404: 404}.get(images.get(client.address), 200)
             answers += [
-                HttpAnswer(number, request, clock.now_s(), 0.0, status, "", kept_alive=False, retried=False)
+                RequestOutcome(number, request, clock.now_s(), 0.0, status, "", kept_alive=False, retried=False)
                 for request in range(len(client.requests))
             ]
         return answers
@@ -267,7 +267,7 @@ def _deploy(objects: Sequence[Object], cluster: Cluster, folder: Path) -> Verifi
     state = RunState(
         supplies=[(unit, Supplies())],
         opened={deployed: platform, operators_under_way: {}},
-        evidence=lambda: Evidence(list(history), inventory, None),
+        evidence=lambda: VerifyEvidence(list(history), inventory, None),
     )
     return Verification(
         units=[unit],

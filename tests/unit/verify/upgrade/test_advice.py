@@ -34,7 +34,7 @@ def started_by(script: str, *arguments: str):
 def test_lost_data_names_the_changed_command(new, advice: str) -> None:
     changes = list(map(asdict, start_changes(started_by(""), new)))
     (result,) = judged(replace(read("c"), detail={**read("c").detail, "start_changes": changes}))
-    assert result.mend.startswith(advice)
+    assert result.fix.startswith(advice)
 
 
 @pytest.mark.parametrize(
@@ -54,6 +54,6 @@ def test_a_migration_is_advised_only_if_a_fresh_installation_works(sides, answer
         answer = {"port": 80, "path": path, "probe": False, "status": status, "failure": "", "latency_s": 0}
         shop.history.append(seen(ops.ROUTE, web, ok=status == 200, part=ops.SURVIVES, **answer))
     (result,) = (result for result in shop.run() if result.rule.name == "upgrade-breaks-requests")
-    assert result.mend.startswith(advice)
+    assert result.fix.startswith(advice)
     url = rules_by_name()["url-fails"].failed(result.subject, "It answers 500.")
     assert (Tracer([url, result], {}).root(result) is url) == (500 in answered_when_fresh.values())

@@ -23,7 +23,7 @@ from sim.documented.servers.mysql.backup.schemas import (
 from sim.errors import BadInput, Refused, RigError, SimError
 from sim.servers.endpoint import Exec, ExecStream
 from sim.servers.mysql.admin import LocalAdmin, expire_logs_before, quoted_identifier
-from sim.servers.mysql.dump_session import Run, Session, root_session
+from sim.servers.mysql.dump_session import DumpSession, Run, root_session
 from sim.servers.mysql.ledger_store import HALVES
 from sim.servers.protocols.dump_protocol import Dump, LogPosition, RestoreEnd
 
@@ -233,7 +233,7 @@ class MySqlDumpClient:
         """The server that takes writes."""
         return self._server, self._run
 
-    def _exclusive(self) -> AbstractContextManager[Session]:
+    def _exclusive(self) -> AbstractContextManager[DumpSession]:
         return exclusive_session(*self._writer())
 
     def read_ledger(self, schema: str, table: str) -> Mapping[str, bool]:
@@ -245,7 +245,7 @@ class MySqlDumpClient:
         return self._stream(self._server, argv, self._environment, stdin)
 
 
-def _begin_snapshot(session: Session) -> LogPosition | None:
+def _begin_snapshot(session: DumpSession) -> LogPosition | None:
     """Begin a transaction that sees one instant, and keep definitions from changing until the session ends.
 
     Writers wait only while the position in the binary log is read.

@@ -33,7 +33,7 @@ from sim.documented.servers.mysql.backup.schemas import (
     read_schemas,
 )
 from sim.errors import RigError
-from sim.servers.mysql.dump_session import MYSQL, Run, Session, backticked, literal, root_session
+from sim.servers.mysql.dump_session import MYSQL, DumpSession, Run, backticked, literal, root_session
 
 MOVING, LOADING, COMMITTED = "moving", "loading", "committed"
 _LOCK = "'sim restore'"
@@ -50,7 +50,7 @@ _END = "sim: all definitions were tried"
 
 
 @contextmanager
-def exclusive_session(server: str, run: Run) -> Iterator[Session]:
+def exclusive_session(server: str, run: Run) -> Iterator[DumpSession]:
     """The only session that works on a restore. That of a killed process may still be loading: it is ended first."""
     with root_session(server, run) as session:
         for _ in range(_LOCK_ATTEMPTS):
@@ -70,7 +70,7 @@ def exclusive_session(server: str, run: Run) -> Iterator[Session]:
 class Journal:
     """One restore's, on one server."""
 
-    session: Session
+    session: DumpSession
     id: int
 
     @property
@@ -167,7 +167,7 @@ class Journal:
             self.session.rows(statement)
 
 
-def journals(session: Session) -> list[Journal]:
+def journals(session: DumpSession) -> list[Journal]:
     """Oldest first. There are several when a replay has stopped in the middle of an earlier restore."""
     names = map(OF_A_RESTORE.fullmatch, all_databases(session))
     return [Journal(session, int(found[1], 16)) for found in names if found and not found[2]]

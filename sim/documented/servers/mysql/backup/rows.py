@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from sim.documented.servers.mysql.backup.schemas import Name, is_users
 from sim.errors import RigError
-from sim.servers.mysql.dump_session import Session, backticked
+from sim.servers.mysql.dump_session import DumpSession, backticked
 
 _STATEMENT_BYTES = 2**20
 _NAME = rb"`((?:[^`]|``)+)`"
@@ -51,7 +51,7 @@ class Column(NamedTuple):
     data_type: str
 
 
-def read_columns(session: Session) -> Mapping[Name, Sequence[Column]]:
+def read_columns(session: DumpSession) -> Mapping[Name, Sequence[Column]]:
     """Without generated columns, and with invisible ones."""
     found: dict[Name, list[Column]] = {}
     for database, table, name, data_type in session.rows(_COLUMNS):

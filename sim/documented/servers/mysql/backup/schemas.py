@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from sim.documented.servers.mysql.plan import METADATA_SCHEMA
 from sim.errors import RigError
-from sim.servers.mysql.dump_session import AS_ROOT, Run, Session
+from sim.servers.mysql.dump_session import AS_ROOT, DumpSession, Run
 
 JOURNAL_PREFIX = "sim_restore_"
 OF_A_RESTORE = re.compile(rf"{JOURNAL_PREFIX}([0-9a-f]{{12}})(_\d+)?")
@@ -38,15 +38,15 @@ def is_users(database: str) -> bool:
     return database not in _SYSTEM and not OF_A_RESTORE.fullmatch(database)
 
 
-def all_databases(session: Session) -> list[str]:
+def all_databases(session: DumpSession) -> list[str]:
     return sorted(name for (name,) in session.rows("SHOW DATABASES"))
 
 
-def base_tables(session: Session) -> list[Name]:
+def base_tables(session: DumpSession) -> list[Name]:
     return [(database, table) for database, table in session.rows(f"{_NAMES} WHERE table_type = 'BASE TABLE'")]
 
 
-def read_schemas(session: Session) -> Schemas:
+def read_schemas(session: DumpSession) -> Schemas:
     """All but the server's own."""
     stale = session.rows(f"{_NAMES} WHERE table_type = 'VIEW' AND table_comment LIKE '%references invalid%'")
     return Schemas(

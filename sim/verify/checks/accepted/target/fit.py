@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from sim.facts import Facts
-from sim.manifests.target.model import Answer, Placement, Question, Shortfall, Target, workload_of
+from sim.manifests.target.model import Placement, SchedulerAnswer, SchedulerQuestion, Shortfall, Target, workload_of
 from sim.not_checked import NotChecked
 from sim.result import Result, Severity
 from sim.support.object_id import ObjectId
@@ -16,11 +16,11 @@ from sim.verify.checks.accepted.target import rules
 from sim.verify.checks.accepted.target.applied import Applied, not_checked
 
 _RULES = {
-    Question.AT_REST: rules.NO_ROOM,
-    Question.ROLLOUT: rules.ROLLOUT_STALLS,
-    Question.HPA_MAXIMA: rules.NO_ROOM_TO_SCALE,
-    Question.NODE_LOSS: rules.NODE_LOSS,
-    Question.ZONE_LOSS: rules.ZONE_LOSS,
+    SchedulerQuestion.AT_REST: rules.NO_ROOM,
+    SchedulerQuestion.ROLLOUT: rules.ROLLOUT_STALLS,
+    SchedulerQuestion.HPA_MAXIMA: rules.NO_ROOM_TO_SCALE,
+    SchedulerQuestion.NODE_LOSS: rules.NODE_LOSS,
+    SchedulerQuestion.ZONE_LOSS: rules.ZONE_LOSS,
 }
 ASKED_OF_A_SERVER = (*_RULES.values(), rules.PREEMPTS, rules.APPLY_REJECTED)
 _OBSTACLES = {
@@ -67,13 +67,13 @@ def _doubt(target: Target, applied: Applied, placement: Placement) -> str:
     return ""
 
 
-def _why_not_asked(question: Question, placement: Placement) -> str:
+def _why_not_asked(question: SchedulerQuestion, placement: Placement) -> str:
     if len(placement.answers) == 1:
         return "The pods do not fit at rest."
-    return "The target has no second zone for these pods." if question is Question.ZONE_LOSS else ""
+    return "The target has no second zone for these pods." if question is SchedulerQuestion.ZONE_LOSS else ""
 
 
-def _worst(answers: Sequence[Answer]) -> list[tuple[Answer, Shortfall]]:
+def _worst(answers: Sequence[SchedulerAnswer]) -> list[tuple[SchedulerAnswer, Shortfall]]:
     """Each workload once, with the zone whose loss costs it most."""
     pairs = sorted(
         ((answer, short) for answer in answers for short in answer.shortfalls), key=lambda pair: pair[1].missing
@@ -81,7 +81,7 @@ def _worst(answers: Sequence[Answer]) -> list[tuple[Answer, Shortfall]]:
     return list({short.workload: (answer, short) for answer, short in pairs}.values())
 
 
-def _success(answers: Sequence[Answer]) -> Result:
+def _success(answers: Sequence[SchedulerAnswer]) -> Result:
     question, added = answers[0].question, max(answer.added_nodes for answer in answers)
     condition = f", once the node autoscaler has added {counted(added, 'node')}" if added else ""
     evidence = [line for answer in answers for line in _side_effects(answer)]
@@ -90,12 +90,18 @@ def _success(answers: Sequence[Answer]) -> Result:
     )
 
 
-def _failure(target: Target, applied: Applied, placement: Placement, answer: Answer, short: Shortfall) -> Result:
+def _failure(
+    target: Target, applied: Applied, placement: Placement, answer: SchedulerAnswer, short: Shortfall
+) -> Result:
     rule = _RULES[answer.question]
     when = f"without {answer.lost}" if answer.lost else answer.question
-    pods = "a new pod" if answer.question is Question.ROLLOUT else f"{short.missing} of {counted(short.wanted, 'pod')}"
+    pods = (
+        "a new pod"
+        if answer.question is SchedulerQuestion.ROLLOUT
+        else f"{short.missing} of {counted(short.wanted, 'pod')}"
+    )
     words = short.reason
-    obstacle, advice = next((found for sign, found in _OBSTACLES.items() if sign in words), ("", rule.mend))
+    obstacle, advice = next((found for sign, found in _OBSTACLES.items() if sign in words), ("", rule.fix))
     evidence = [*_side_effects(answer), *(_port_holders(placement, short.workload) if obstacle == "hostPort" else ())]
     severity = rule.severity
     if answer.added_nodes:
@@ -110,13 +116,13 @@ def _failure(target: Target, applied: Applied, placement: Placement, answer: Ans
         f"{when}, {pods} cannot be {'created' if short.is_rejected else 'scheduled'}: {words}",
         *evidence,
         severity=severity,
-        mend=advice,
+        fix=advice,
         numbers={"missing_pods": short.missing, "wanted_pods": short.wanted},
         facts=Facts(reason=obstacle, replicas_of=(str(short.workload),)),
     )
 
 
-def _side_effects(answer: Answer) -> Iterator[str]:
+def _side_effects(answer: SchedulerAnswer) -> Iterator[str]:
     if answer.others_pending:
         yield f"without {answer.lost}, {counted(answer.others_pending, 'pod')} of other workloads cannot be scheduled"
     if answer.lost and answer.preempted:

@@ -12,7 +12,7 @@ NO_ROOM = Rule(
     finds="Beside the pods of the `target`, the scheduler finds no node for a pod, or a ResourceQuota or a LimitRange "
     "rejects it. It is a warning if the target has a node autoscaler whose pools are not described.",
     reason="The pod stays Pending or is never created, so the workload has fewer replicas than it asks for.",
-    mend="Lower resources.requests or replicas, relax what restricts the pod's nodes, or add nodes.",
+    fix="Lower resources.requests or replicas, relax what restricts the pod's nodes, or add nodes.",
 )
 ROLLOUT_STALLS = Rule(
     "target-rollout-stalls",
@@ -22,7 +22,7 @@ ROLLOUT_STALLS = Rule(
     finds="A Deployment fits at rest, but its rolling update needs one more pod first, and that is unschedulable or "
     "exceeds a quota.",
     reason="The old version keeps running, and the release fails at its progress deadline.",
-    mend="Set strategy.rollingUpdate.maxUnavailable to 1, or keep room for one more pod.",
+    fix="Set strategy.rollingUpdate.maxUnavailable to 1, or keep room for one more pod.",
 )
 NO_ROOM_TO_SCALE = Rule(
     "target-hpa-maximum",
@@ -31,7 +31,7 @@ NO_ROOM_TO_SCALE = Rule(
     "An HPA's maximum does not fit the target cluster",
     finds="With every HPA of the manifests at its `maxReplicas`, some pods are unschedulable or exceed a quota.",
     reason="At peak load the HPA asks for pods that never start.",
-    mend="Add nodes or quota for the peak, or lower maxReplicas to what fits.",
+    fix="Add nodes or quota for the peak, or lower maxReplicas to what fits.",
 )
 NODE_LOSS = Rule(
     "target-node-loss",
@@ -40,7 +40,7 @@ NODE_LOSS = Rule(
     "Pods do not fit without the target's largest node",
     finds="Without the largest of the nodes that run the deployment, the scheduler finds no other node for a pod.",
     reason="After a node failure, and during every drain for an upgrade, the workload lacks those replicas.",
-    mend="Keep one node's worth of spare capacity that these pods may use.",
+    fix="Keep one node's worth of spare capacity that these pods may use.",
 )
 ZONE_LOSS = Rule(
     "target-zone-loss",
@@ -49,7 +49,7 @@ ZONE_LOSS = Rule(
     "Pods do not fit without one of the target's zones",
     finds="With the nodes of one zone unreachable, the scheduler finds no node in the other zones for a pod.",
     reason="The workload lacks those replicas until the zone is back.",
-    mend="Keep spare capacity in the other zones, and set whenUnsatisfiable to ScheduleAnyway for a spread over zones.",
+    fix="Keep spare capacity in the other zones, and set whenUnsatisfiable to ScheduleAnyway for a spread over zones.",
 )
 PREEMPTS = Rule(
     "target-preemption",
@@ -58,7 +58,7 @@ PREEMPTS = Rule(
     "Pods on the target cluster are preempted",
     finds="At rest, in a rollout or at the HPAs' maxima, the scheduler deletes pods of a lower priority to make room.",
     reason="Another workload loses pods because of this deployment, and may find no room for new ones.",
-    mend="Add nodes, or give your pods a PriorityClass with preemptionPolicy Never.",
+    fix="Add nodes, or give your pods a PriorityClass with preemptionPolicy Never.",
 )
 MAX_OVERCOMMIT = 1.1
 OVERCOMMITTED = Rule(
@@ -71,7 +71,7 @@ OVERCOMMITTED = Rule(
     "request.",
     reason="The scheduler counts only requests. When pods grow towards their limits, a node runs out of memory, and "
     "pods that are within their limits are evicted or OOMKilled.",
-    mend="Bring resources.requests.memory and resources.limits.memory closer to what the pods use, or add nodes.",
+    fix="Bring resources.requests.memory and resources.limits.memory closer to what the pods use, or add nodes.",
 )
 LOWERS_REPLICAS = Rule(
     "target-replicas-lowered",
@@ -81,7 +81,7 @@ LOWERS_REPLICAS = Rule(
     finds="A workload has more replicas on the target than its manifest sets. It is a warning if an HPA has set them, "
     "and a note if the last `kubectl apply` has, because then the manifest was lowered on purpose.",
     reason="Somebody scaled it up for the load that it has. The next apply silently takes those pods away.",
-    mend="Set spec.replicas to the number that runs; with an HPA, remove the field.",
+    fix="Set spec.replicas to the number that runs; with an HPA, remove the field.",
 )
 APPLY_REJECTED = Rule(
     "target-rejects",
@@ -91,7 +91,7 @@ APPLY_REJECTED = Rule(
     finds="An API server with the target's objects rejects one of the manifests: an immutable field differs, a "
     "nodePort is taken, or a quota is used up.",
     reason="The apply fails halfway, although the same manifests install on an empty cluster.",
-    mend="Keep an immutable field as it is on the target, or give the object a new name; else free the port or quota.",
+    fix="Keep an immutable field as it is on the target, or give the object a new name; else free the port or quota.",
 )
 HOST_TAKEN = Rule(
     "target-host-taken",
@@ -101,7 +101,7 @@ HOST_TAKEN = Rule(
     finds="An Ingress of the same class in another namespace has the same host and path. It is a warning with another "
     "path, without a class, or in the same namespace, where the other may be pruned.",
     reason="The ingress controller rejects the new Ingress, or sends one application's requests to the other.",
-    mend="Give this Ingress a host of its own, or delete the other Ingress first.",
+    fix="Give this Ingress a host of its own, or delete the other Ingress first.",
 )
 CLASS_MISSING = Rule(
     "target-class-missing",
@@ -111,7 +111,7 @@ CLASS_MISSING = Rule(
     finds="Neither the target nor the manifests have a StorageClass, IngressClass, PriorityClass or RuntimeClass that "
     "is named, or a default StorageClass that is needed. It is a warning if the target has no IngressClass at all.",
     reason="The PVC stays Pending, no controller serves the Ingress, or the API server rejects the pods.",
-    mend="Name one of the target's classes, or create this one there first.",
+    fix="Name one of the target's classes, or create this one there first.",
 )
 API_MISSING = Rule(
     "target-api-missing",
@@ -120,5 +120,5 @@ API_MISSING = Rule(
     "The target cluster does not serve an API",
     finds="The target has no APIService for an object's `apiVersion`, and the manifests do not define its group.",
     reason="Its Kubernetes version or its operators lack this API, so applying fails with `no matches for kind`.",
-    mend="Use an apiVersion that the target serves, or install the operator there first.",
+    fix="Use an apiVersion that the target serves, or install the operator there first.",
 )

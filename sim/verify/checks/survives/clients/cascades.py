@@ -14,9 +14,9 @@ from sim.verify.checks.subjects import Subjects, not_checked
 from sim.verify.checks.survives.clients.liveness import judge_liveness
 from sim.verify.checks.survives.requests import failed, failures_in_words
 from sim.verify.checks.survives.turns import Turn, turns_in
-from sim.verify.events.clients import Request
+from sim.verify.events.clients import ServiceRequest
 from sim.verify.events.drills import DrillSubject, Held
-from sim.verify.events.pods import Change
+from sim.verify.events.pods import PodTransition
 
 BLAST_RADIUS = Rule(
     "blast-radius",
@@ -29,7 +29,7 @@ BLAST_RADIUS = Rule(
     "methods and paths.",
     reason="It shows whether the outage of one server, such as a cache, takes down Services that could work without "
     "it.",
-    mend="Where a client should survive, give its calls to that server a short timeout and a fallback.",
+    fix="Where a client should survive, give its calls to that server a short timeout and a fallback.",
     can_fail=False,
 )
 
@@ -39,7 +39,7 @@ class Impact:
     """What happened to one program while a dependency was gone. ``unready`` and ``restarted`` count pods."""
 
     program: str
-    sent: Sequence[Request]
+    sent: Sequence[ServiceRequest]
     unready: int
     restarted: int
 
@@ -62,15 +62,15 @@ def judge_cascades(observations: Sequence[Observation], inventory: Inventory) ->
 def blast_radius(turn: Turn, outage: Held) -> list[Impact]:
     """The impact on each program that needs that dependency, itself or through others."""
 
-    def count_pods(program: str, *kinds: Change) -> int:
+    def count_pods(program: str, *kinds: PodTransition) -> int:
         return len({change.pod for change in turn.changes(program, *kinds) if change.t_s >= turn.fault_s})
 
     return [
         Impact(
             program,
             sent=[request for request in turn.requests_to(program) if request.t_s <= outage.t_s],
-            unready=count_pods(program, Change.UNREADY),
-            restarted=count_pods(program, Change.RESTARTED, Change.LIVENESS_KILL),
+            unready=count_pods(program, PodTransition.UNREADY),
+            restarted=count_pods(program, PodTransition.RESTARTED, PodTransition.LIVENESS_KILL),
         )
         for program in outage.clients
     ]

@@ -16,9 +16,9 @@ from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.subjects import Subjects, not_checked
 from sim.verify.checks.survives.requests import failed, fails_mostly, failures_in_words
 from sim.verify.checks.survives.turns import Turn, turns_in
-from sim.verify.events.clients import Request, RouteName, TriedAlone
+from sim.verify.events.clients import RouteName, ServiceRequest, TriedAlone
 from sim.verify.events.drill_names import HANG
-from sim.verify.events.pods import Change
+from sim.verify.events.pods import PodTransition
 
 COLLATERAL = Rule(
     "collateral-failure",
@@ -30,7 +30,7 @@ COLLATERAL = Rule(
     "requests. Or it works without a server, and stops only some time after that server has begun to `hang`.",
     reason="The requests that need the dependency use up what all paths share: a proxy's upstreams, threads, a pool or "
     "a circuit breaker. The outage of one feature becomes an outage of the whole application.",
-    mend="Keep the failures of one path from the others: a proxy must not count a 5xx status against its upstream "
+    fix="Keep the failures of one path from the others: a proxy must not count a 5xx status against its upstream "
     "(proxy_next_upstream in nginx), and each dependency needs its own pool and circuit breaker.",
 )
 _ADD_A_TIMEOUT = "Give its calls to {} a short timeout, and limit how many threads may wait for them."
@@ -55,10 +55,10 @@ class _Exposure:
     @property
     def has_restarted(self) -> bool:
         """Then its paths fail for that reason, which has a rule of its own."""
-        changes = self.turn.changes(self.program, Change.RESTARTED, Change.LIVENESS_KILL)
+        changes = self.turn.changes(self.program, PodTransition.RESTARTED, PodTransition.LIVENESS_KILL)
         return any(change.t_s >= self.turn.fault_s for change in changes)
 
-    def sent(self, route: RouteName) -> list[Request]:
+    def sent(self, route: RouteName) -> list[ServiceRequest]:
         requests = (request for request in self.turn.requests_to(self.program) if request.route == route)
         return [request for request in requests if self.began_s <= request.t_s <= self.ended_s]
 
@@ -135,7 +135,7 @@ def _fails_with_it(exposure: _Exposure, routes: Sequence[RouteName], proof: str,
         "facts": Facts(drills=(turn.drill,), faulted=exposure.faulted),
     }
     if is_a_hang:
-        details["mend"] = _ADD_A_TIMEOUT.format(names)
+        details["fix"] = _ADD_A_TIMEOUT.format(names)
         if shortage := shortage_in(turn.end, _STALL_S):
             return COLLATERAL.unknown(program, message, failures, shortage, **details | not_checked(NotChecked.MACHINE))
     return COLLATERAL.failed(program, message, failures, proof, **details)

@@ -36,5 +36,5 @@ def _judge_cut(cut: ConnectionCut, subjects: Subjects) -> Result:
         why = "no restart brought it back either, so it may not be needed"
         return NO_RECONNECT.unknown(cut.target, what, why, **details | not_checked(NotChecked.NO_BASELINE))
     effect = f"{cut.message} until sim restarted its pods" if cut.message else "it returned when sim restarted its pods"
-    details |= {"mend": _OPEN_AGAIN, "severity": Severity.ERROR if cut.message else Severity.WARNING}
+    details |= {"fix": _OPEN_AGAIN, "severity": Severity.ERROR if cut.message else Severity.WARNING}
     return NO_RECONNECT.failed(cut.target, what, effect, *last_error_line(cut.log), **details)

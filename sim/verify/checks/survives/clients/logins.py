@@ -19,7 +19,7 @@ LOGIN_REJECTED = Rule(
     finds="Before any fault, a server rejects the logins of one pod at least three times, for 10 s or longer. It is a "
     "warning if that pod also has a session there.",
     reason="The pod is Ready and its rollout succeeds, but it does none of the work that needs this server.",
-    mend="Give it the user and the password that the server was set up with, from the same Secret. If its variables "
+    fix="Give it the user and the password that the server was set up with, from the same Secret. If its variables "
     "have them already, remove the credentials that its code or image uses instead.",
 )
 

@@ -18,7 +18,7 @@ from sim.verify.checks.subjects import Subjects, container_named, not_checked
 from sim.verify.checks.survives.requests import how_it_failed
 from sim.verify.checks.survives.turns import Turn, turns_in
 from sim.verify.events.clients import CutOffPath, ReadinessTried
-from sim.verify.events.pods import Change
+from sim.verify.events.pods import PodTransition
 
 READINESS_CASCADE = Rule(
     "readiness-cascades",
@@ -31,7 +31,7 @@ READINESS_CASCADE = Rule(
     "it has failed with no other dependency.",
     reason="All pods ask the same dependency, so they all leave the Service together. The outage of one feature "
     "becomes an outage of the whole application.",
-    mend="Let the readiness probe check only the pod itself, and what all of its paths need. Answer 503 on the paths "
+    fix="Let the readiness probe check only the pod itself, and what all of its paths need. Answer 503 on the paths "
     "whose dependency is down.",
 )
 
@@ -53,7 +53,7 @@ class _Exposure:
 
     @property
     def has_restarted(self) -> bool:
-        changes = self.turn.changes(self.program, Change.RESTARTED, Change.LIVENESS_KILL)
+        changes = self.turn.changes(self.program, PodTransition.RESTARTED, PodTransition.LIVENESS_KILL)
         return any(self.turn.fault_s <= change.t_s <= self.tried.t_s for change in changes)
 
     @property
@@ -113,7 +113,7 @@ def _taken_down(exposure: _Exposure, why_real: str, subjects: Subjects) -> Resul
     details: Details = {
         "place": subjects.place(program, *(container.path if container else ()), "readinessProbe"),
         "facts": Facts(drills=(turn.drill,), faulted=exposure.faulted, container=tried.container),
-        "mend": f"Remove {names} from what the readiness probe checks, and answer 503 only on the paths that need it.",
+        "fix": f"Remove {names} from what the readiness probe checks, and answer 503 only on the paths that need it.",
     }
     if tried.probe_status < HTTPStatus.BAD_REQUEST and (shortage := shortage_in(turn.end)):
         return READINESS_CASCADE.unknown(program, message, *evidence, shortage, **details | undecided_by(turn.end))

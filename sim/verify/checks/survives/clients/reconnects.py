@@ -17,15 +17,15 @@ from sim.servers.discovered.usage_access import Waits
 from sim.support.wording import counted, listed
 from sim.verify.checks.contention import shortage_in, undecided_by
 from sim.verify.checks.doubts.failure import NETWORK_ERROR
+from sim.verify.checks.log_excerpts import misses_data
 from sim.verify.checks.subjects import Subjects, end_of_log, log_lines, not_checked
 from sim.verify.checks.survives.requests import failed, how_it_failed
 from sim.verify.checks.survives.turns import Turn, all_needs, turns_in
-from sim.verify.checks.telling_lines import misses_data
 from sim.verify.events.clients import Absence, Stuck, WorksAgain
 from sim.verify.events.connections import LoginRejected, Reconnected
 from sim.verify.events.drills import DroppedOut
 from sim.verify.events.journeys import JourneyCounted, JourneyTried
-from sim.verify.events.pods import Change
+from sim.verify.events.pods import PodTransition
 
 NO_RECONNECT = Rule(
     "does-not-reconnect",
@@ -39,7 +39,7 @@ NO_RECONNECT = Rule(
     "unless a request or a journey stops with it.",
     reason="A database restart of a few seconds becomes an outage that lasts until somebody restarts the "
     "application by hand.",
-    mend="After a connection error, resolve the host again and reconnect. Or exit, so that the kubelet restarts the "
+    fix="After a connection error, resolve the host again and reconnect. Or exit, so that the kubelet restarts the "
     "container.",
 )
 _NO_HELP = "A restart does not help, so check whether the server has lost data or accounts that it needs."
@@ -93,7 +93,7 @@ def _misses_data(stuck: Stuck, server: str, turn: Turn, turns: Sequence[Turn], s
 
 
 def _has_reconnected(program: str, turn: Turn) -> bool:
-    if turn.of(Stuck, program) or turn.changes(program, Change.RESTARTED):
+    if turn.of(Stuck, program) or turn.changes(program, PodTransition.RESTARTED):
         return False
     return bool(turn.of(WorksAgain, program) and failed(turn.requests_to(program)))
 
@@ -103,7 +103,7 @@ def _after_data_loss(result: Result, servers: Sequence[str], subjects: Subjects)
     return replace(
         result,
         message=f"{result.message} The data of {names} is on no PVC, and it does not work without that data.",
-        mend=persistence_fix(subjects.servers[servers[0]]),
+        fix=persistence_fix(subjects.servers[servers[0]]),
         origin=Origin.MANIFESTS,
         facts=replace(result.facts, problem=Problem.STORED_DATA_LOST, faulted=tuple(servers)),
     )
@@ -122,7 +122,7 @@ def _got_stuck(
     details: Details = {
         "place": place,
         "origin": Origin.IMAGES,
-        "mend": turn.facts.reconnect_fix or NO_RECONNECT.mend,
+        "fix": turn.facts.reconnect_fix or NO_RECONNECT.fix,
         "facts": Facts(drills=(turn.drill,), faulted=tuple(faulted), quotes=end_of_log(stuck.log)),
     }
     still_failed = f"still failed {stuck.after_s:.0f} s after"
@@ -130,13 +130,13 @@ def _got_stuck(
         message = f"It worked before the connections of {names} were cut, and {still_failed} that."
     elif others and _was_started_anew(program, turn):
         message = f"It started before {names} ({turn.drill}), and {still_failed} that was up."
-        details["mend"] = _RETRY_AT_STARTUP
+        details["fix"] = _RETRY_AT_STARTUP
     elif stuck.absence:
         message = (
             f"It was {_WORK[stuck.absence.waits]} {names} before that was disrupted ({turn.drill}), and had not "
             f"resumed {stuck.after_s:.0f} s after {names} was back."
         )
-        details["mend"] = _RESUME_WORK
+        details["fix"] = _RESUME_WORK
     else:
         message = f"It worked before {names} was disrupted ({turn.drill}), and {still_failed} {names} was back."
     evidence = _evidence(stuck, later_drills)
@@ -185,7 +185,7 @@ def _details_after_restart(stuck: Stuck) -> Details:
     if stuck.outcome is Outcome.OK:
         return {"severity": Severity.WARNING} if stuck.absence and stuck.absence.may_be_busy else {}
     if stuck.outcome is Outcome.FAILED:
-        return {"severity": Severity.WARNING, "mend": _NO_HELP}
+        return {"severity": Severity.WARNING, "fix": _NO_HELP}
     return {"severity": Severity.ERROR if stuck.answer and stuck.answer.status else Severity.WARNING}
 
 
@@ -206,7 +206,7 @@ def _never_stuck(
         names = _names_of_needed(recoveries, needs, subjects) if answered else subjects.names(seen_by)
         drills = ", ".join(dict.fromkeys(turn.drill for turn in recoveries))
         how = "Each of its pods answered again" if answered else "It went back to work on a new connection"
-        if restarts := sum(len(turn.changes(program, Change.RESTARTED)) for turn in recoveries):
+        if restarts := sum(len(turn.changes(program, PodTransition.RESTARTED)) for turn in recoveries):
             how = f"It recovered by restarting ({counted(restarts, 'restart')})"
             details["numbers"] = {"restarts": restarts}
         passed = NO_RECONNECT.passed(program, f"{how} when {names} was back ({drills}).", **details)
@@ -217,7 +217,7 @@ def _never_stuck(
         yield NO_RECONNECT.passed(program, message, **details)
     elif outages := [turn for turn in on_its_needs if turn.facts.stops_all_pods]:
         names = _names_of_needed(outages, needs, subjects)
-        details["mend"] = "Give a path that uses its servers with --url, or under urls in sim.toml."
+        details["fix"] = "Give a path that uses its servers with --url, or under urls in sim.toml."
         message = (
             f"It is not known whether it reconnects: sim saw no request fail without {names} and succeed afterwards."
         )

@@ -56,14 +56,14 @@ def _ranked(loss: Result, server: Server, readings: Sequence[ContentsRead]) -> R
             severity=Severity.CRITICAL,
             message=f"{loss.message} It holds a job queue, so accepted work is lost.",
             evidence=(*loss.evidence, f"it is used as a job queue: {'; '.join(signs)}"),
-            mend=_queue_fix(server),
+            fix=_queue_fix(server),
             facts=replace(loss.facts, use=Use.JOB_QUEUE),
         )
     filled = [reading.contents for reading in readings if reading.contents.counts]
     if is_declared_cache(server):
-        return replace(loss, mend=DECLARED_CACHE, facts=replace(loss.facts, use=Use.CACHE))
+        return replace(loss, fix=DECLARED_CACHE, facts=replace(loss.facts, use=Use.CACHE))
     if filled and all(contents.all_expires for contents in filled):
-        return replace(loss, mend=_ONLY_EXPIRING, facts=replace(loss.facts, use=Use.CACHE))
+        return replace(loss, fix=_ONLY_EXPIRING, facts=replace(loss.facts, use=Use.CACHE))
     return loss
 
 

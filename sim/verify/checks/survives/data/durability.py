@@ -38,7 +38,7 @@ WRITES_LOST = Rule(
     "the loss is predicted from the server's settings and volumes instead.",
     reason="The application has already told its user that the order or message is saved. Ordinary events such as a "
     "node drain or a rollout then lose it.",
-    mend="Put the data directory on a PVC, sync each write before it is acknowledged, and replicate it before a "
+    fix="Put the data directory on a PVC, sync each write before it is acknowledged, and replicate it before a "
     "failover.",
 )
 NOT_SHARED = Rule(
@@ -49,7 +49,7 @@ NOT_SHARED = Rule(
     finds="Without any fault, one pod of a server lacks a write that another of its pods acknowledged.",
     reason="The pods are independent servers behind one Service, so what a client reads depends on the pod that it "
     "happens to reach.",
-    mend="Dump each pod's data. Then set replicas to 1, or configure replication or clustering between the pods.",
+    fix="Dump each pod's data. Then set replicas to 1, or configure replication or clustering between the pods.",
 )
 _IF_ONLY_A_CACHE = "Accept this finding if it is only a cache."
 _OF_THE_SERVER = frozenset({"CrashLoopBackOff", "Unhealthy", "NotListening", "NotReady", "NotAnswering"})
@@ -107,7 +107,7 @@ def _lost_with_its_pods(
     remedy = _add_a_pvc(server)
     details = details | {
         "aspect": drill.name,
-        "mend": remedy.fix,
+        "fix": remedy.fix,
         "place": subjects.place(drill.subject, *remedy.field),
         "facts": replace(storage_facts(server), drills=(drill.name,), problem=remedy.problem, reason=cause.reason),
     }
@@ -132,7 +132,7 @@ def _judge_not_written(
         return None
     if ledger and ledger.outcome is Outcome.INDETERMINATE:
         return judge_not_drilled(server, ledger.message, subjects)
-    details = details | {"mend": "Give it an account that other pods may use, in its variables or its configuration."}
+    details = details | {"fix": "Give it an account that other pods may use, in its variables or its configuration."}
     refusal = ledger.message if ledger else "not tried"
     return WRITES_LOST.unknown(
         subject, "It accepted no write with the credentials in its manifest.", refusal, **details
@@ -147,14 +147,14 @@ def _judge_not_shared(history: Sequence[Observation], details: Details, subjects
     if read.outcome is Outcome.INDETERMINATE:
         return WRITES_LOST.unknown(read.target, "One of its pods could not be read.", read.message, **details)
     fix = diverging_fix(subjects.inventory, subjects.workloads[read.target])
-    details = details | {"place": subjects.place(read.target, "spec", "replicas"), "mend": fix}
+    details = details | {"place": subjects.place(read.target, "spec", "replicas"), "fix": fix}
     return NOT_SHARED.failed(read.target, "A write that one of its pods acknowledged is missing on another.", **details)
 
 
 def judge_not_drilled(server: Server, why: str, subjects: Subjects) -> Result:
     details: Details = {"place": subjects.inventory.locate(server.workload.id)}
     if server.store.ledger is None and not server.is_operated:
-        details["mend"] = "Add a journey with a read whose writes only this server keeps. Its drills then count for it."
+        details["fix"] = "Add a journey with a read whose writes only this server keeps. Its drills then count for it."
     return WRITES_LOST.unknown(
         server.workload.id, f"Its writes were not checked: {why}.", **details | not_checked(NotChecked.NO_ACCESS)
     )
@@ -172,7 +172,7 @@ def predicted_loss(server: Server, subjects: Subjects) -> Result | None:
         f"Predicted, not drilled: {server.store.title} loses all data when its pod is replaced.",
         _storage(server),
         place=subjects.inventory.locate(server.workload.id, *remedy.field),
-        mend=remedy.fix,
+        fix=remedy.fix,
         facts=replace(storage_facts(server), predicted=True, problem=remedy.problem),
     )
 
@@ -203,7 +203,7 @@ def _lost(server: Server, drill: DrillRun, findings: Findings, details: Details,
     noun, when, numbers = entries_of(server), drill.facts.when, findings.numbers
     remedy = _remedy(server, drill)
     details = details | {
-        "mend": remedy.fix,
+        "fix": remedy.fix,
         "facts": replace(details["facts"], problem=remedy.problem),
         "place": subjects.place(drill.subject, *remedy.field),
     }
@@ -215,7 +215,7 @@ def _lost(server: Server, drill: DrillRun, findings: Findings, details: Details,
     else:
         message = f"Its {noun} were not those written when {when}."
     if server.store.often_a_cache:
-        details |= {"severity": Severity.WARNING, "mend": cache_fix(server, remedy.fix)}
+        details |= {"severity": Severity.WARNING, "fix": cache_fix(server, remedy.fix)}
     evidence = [*findings.failures, _storage(server), *_primaries(drill)]
     return WRITES_LOST.failed(drill.subject, message, *evidence, **details)
 

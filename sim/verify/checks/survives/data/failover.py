@@ -38,7 +38,7 @@ def _judge(failover: Failover, details: Details) -> Result:
         return _RULE.unknown(subject, message, cut_off, **details | not_checked(NotChecked.OTHER_NODES))
     if failover.message:
         obstacle = f"{monitor} cannot fail over: {failover.message}"
-        details = details | {"mend": failover.fix}
+        details = details | {"fix": failover.fix}
         return _RULE.failed(subject, "No replica takes over from the primary.", cut_off, obstacle, **details)
     if waited_s < failover.allowed_s:
         message = f"No replica took over, but the settings of {monitor} allow {failover.allowed_s:.0f} s."

@@ -33,7 +33,7 @@ FILES_LOST = Rule(
     "through it, an emptyDir that is named for data, such as `/data`, is a warning even while it is empty.",
     reason="The new pod starts without that data and becomes Ready, so every rollout and node drain loses it "
     "unnoticed.",
-    mend="Mount a PersistentVolumeClaim at the directory with these files, or keep the data in a database server or "
+    fix="Mount a PersistentVolumeClaim at the directory with these files, or keep the data in a database server or "
     "in object storage.",
 )
 _MAX_EVIDENCE_LINES = 6
@@ -89,7 +89,7 @@ def _at_risk(workload: Workload, turn: FilesCompared, subjects: Subjects) -> Res
         "whatever it stores there is lost with each pod.",
         *map(where_it_was, turn.at_risk[1:]),
         place=subjects.inventory.locate(workload.id, *_field_of(first, workload)),
-        mend=files_fix(workload, directories, remark, has_database=False),
+        fix=files_fix(workload, directories, remark, has_database=False),
         facts=Facts(
             predicted=True, container=first.container, data_directory=first.directory, volume_type=first.volume_type
         ),
@@ -130,7 +130,7 @@ def _lost(workload: Workload, losses: Sequence[_Loss], subjects: Subjects) -> Re
         f"seen in: {', '.join(drills)}",
         severity=Severity.CRITICAL if worst.journeys else Severity.WARNING,
         place=subjects.inventory.locate(workload.id, *_field_of(worst.files, workload)),
-        mend=_fix(workload, worst, directories, has_database=any(files.kind == DATABASE for files in distinct)),
+        fix=_fix(workload, worst, directories, has_database=any(files.kind == DATABASE for files in distinct)),
         numbers={"lost_files": sum(files.lost for files in distinct)},
         facts=Facts(
             drills=drills,

@@ -59,4 +59,4 @@ def _judge_settings(tuned: TunedServer, bound: MemoryBound, limit_bytes: int, in
     details = tuned.details | fix_details(tuned.server, bound, limit_bytes, inventory)
     if fate := fate_when_full(bound, limit_bytes):
         return _RULE.failed(subject, f"{limits}: {fate}.", "it was not filled", **details)
-    return _RULE.passed(subject, f"{limits}.", "it was not filled", **details | Details(mend=""))
+    return _RULE.passed(subject, f"{limits}.", "it was not filled", **details | Details(fix=""))

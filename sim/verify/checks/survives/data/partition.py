@@ -71,7 +71,7 @@ def _still_split(server: Server, split: Rejoined, drill: DrillRun | None, detail
         when = f"after {split.waited_s:.0f} s without a fault"
     if _is_certain(split):
         because = f": {split.setting}" if split.setting else ""
-        details = details | {"mend": server.store.clustering.split_fix}
+        details = details | {"fix": server.store.clustering.split_fix}
         return _RULE.failed(split.target, f"It was still split {when}{because}.", *evidence, **details)
     if shortage := shortage_in(split):
         evidence.append(shortage)
@@ -96,10 +96,10 @@ def _judge_writes(server: Server, drill: DrillRun, details: Details, subjects: S
     if not lost:
         message = f"{acknowledged:.0f} {noun} acknowledged and 0 lost when {when}."
         return WRITES_LOST.passed(subject, message, drill.injection.evidence, **details)
-    details["mend"], causes = failover_advice(server, drill)
+    details["fix"], causes = failover_advice(server, drill)
     if server.store.often_a_cache:
         details["severity"] = Severity.WARNING
-        details["mend"] = cache_fix(server, details["mend"])
+        details["fix"] = cache_fix(server, details["fix"])
     message = f"{lost:.0f} of {acknowledged:.0f} acknowledged {noun} were lost when {when}."
     evidence = (*causes, drill.injection.evidence, *_second_primaries(drill))
     return WRITES_LOST.failed(subject, message, *evidence, **details)

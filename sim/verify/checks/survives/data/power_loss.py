@@ -65,7 +65,7 @@ def _with_queue_type(loss: Result, tuned: TunedServer) -> Result:
     if all(model.type != "classic" for model in QueueModel.all_in(tuned.history)):
         return loss
     loss = replace(
-        loss, mend="Declare its queues with x-queue-type: quorum. They sync before they confirm, also on one node."
+        loss, fix="Declare its queues with x-queue-type: quorum. They sync before they confirm, also on one node."
     )
     container = tuned.server.container
     start = Start.first_in(tuned.history)

@@ -25,7 +25,7 @@ FEW_MEMBERS = Rule(
     finds="A quorum queue has fewer than three members, although the running RabbitMQ cluster has three nodes or more.",
     reason="A quorum queue needs a majority of its members. With one or two, it is unavailable as soon as one of "
     "their pods restarts.",
-    mend="Add members with `rabbitmq-queues grow`, and declare queues only after all nodes have joined.",
+    fix="Add members with `rabbitmq-queues grow`, and declare queues only after all nodes have joined.",
 )
 """A warning: it depends on how many nodes had joined when the queue was declared, which may differ in your cluster."""
 
@@ -66,14 +66,14 @@ def _judge_queue(
     if not queue.is_durable:
         yield _NOT_DURABLE.failed(subject, f"{named} is transient: a restart deletes its messages.", nodes, **details)
     elif pods > 1 and not queue.is_replicated:
-        details = details | {"severity": Severity.ERROR, "mend": broker.fix}
+        details = details | {"severity": Severity.ERROR, "fix": broker.fix}
         message = f"{named} is on a single node of {pods}, and unavailable without it."
         yield _ON_ONE_NODE.failed(subject, message, nodes, *_downtime_of_test_queue(queue, history), **details)
     elif pods > 1:
         yield _ON_ONE_NODE.passed(subject, f"{named} is of a replicated type.", nodes, **details)
         if not queue.replication and 0 < len(queue.nodes) < _MIN_FAULT_TOLERANT_MEMBERS <= pods:
             message = f"{named} has {counted(len(queue.nodes), 'member')} on {pods} nodes, and stops when one is lost."
-            yield FEW_MEMBERS.failed(subject, message, nodes, **details | {"mend": broker.grow_fix})
+            yield FEW_MEMBERS.failed(subject, message, nodes, **details | {"fix": broker.grow_fix})
 
 
 def _downtime_of_test_queue(queue: Queue, history: Sequence[Observation]) -> list[str]:

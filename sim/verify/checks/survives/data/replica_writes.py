@@ -50,15 +50,15 @@ def _judge_routing(routing: WrittenThrough, subjects: Subjects) -> Result:
     if writes and not writes.refused and not writes.astray:
         return _RULE.unknown(subject, f"No write was seen to fail, but it routes to {replicas}.", *evidence, **details)
     if (known := subjects.servers.get(routing.server)) and known.has_write_service and routing.part == ops.SURVIVES:
-        details["mend"] = f"Point {listed(routing.clients)} at the Service {known.services[0].id.name}."
+        details["fix"] = f"Point {listed(routing.clients)} at the Service {known.services[0].id.name}."
         if not routing.log:
-            details["mend"] += " If it only reads, say so in the variable's name, as in DB_READ_HOST."
+            details["fix"] += " If it only reads, say so in the variable's name, as in DB_READ_HOST."
     client_fix = known.store.clustering.client_fix if known else ""
     if client_fix:
-        details["mend"] = client_fix
+        details["fix"] = client_fix
     if routing.part == ops.SURVIVES:  # not after a failover
         return _RULE.failed(subject, f"Writes through it reach {replicas}.", *evidence, **details)
-    details |= {"mend": client_fix or _AFTER_FAILOVER, "facts": Facts(drills=(routing.part,))}
+    details |= {"fix": client_fix or _AFTER_FAILOVER, "facts": Facts(drills=(routing.part,))}
     message = f"After a failover ({routing.part}), writes through it reach {replicas}."
     return _RULE.failed(subject, message, *evidence, **details)
 

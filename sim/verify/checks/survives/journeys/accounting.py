@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 
 from sim.checks.ledger import Ledger, balance
 from sim.history import Outcome
-from sim.servers.discovered.usage import Role
+from sim.servers.discovered.usage import LocationRole
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import TurnEnd
 from sim.verify.events.event import FIRST_COPY
@@ -166,7 +166,9 @@ def _held_in_queues(count: JourneyCounted, missing: Sequence[str], held_before: 
     """
     stuck: set[str] = set()
     delayed: set[str] = set()
-    in_flight_first = sorted(count.unfinished, key=lambda queue: queue.queue.location.role is not Role.IN_FLIGHT)
+    in_flight_first = sorted(
+        count.unfinished, key=lambda queue: queue.queue.location.role is not LocationRole.IN_FLIGHT
+    )
     for unfinished in in_flight_first:
         unexplained = [entry for entry in missing if entry not in stuck | delayed]
         if unfinished.ids:
@@ -176,12 +178,12 @@ def _held_in_queues(count: JourneyCounted, missing: Sequence[str], held_before: 
             held_before = max(0, held_before - unfinished.count)
         role = unfinished.queue.location.role
         # If new jobs are postponed as well, the worker fails at each.
-        is_on_its_way = role is Role.IN_FLIGHT or (role is not Role.QUEUED and count.is_flowing)
+        is_on_its_way = role is LocationRole.IN_FLIGHT or (role is not LocationRole.QUEUED and count.is_flowing)
         (delayed if is_on_its_way else stuck).update(held)
     return stuck, delayed
 
 
 def hit_before(count: JourneyCounted, ends: Sequence[TurnEnd]) -> tuple[str, ...]:
     """Returns the workloads on which the fault before that count took effect."""
-    own = (end for end in ends if (end.part, end.lane) == (count.part, count.lane))
+    own = (end for end in ends if (end.part, end.track) == (count.part, count.track))
     return next((end.hit for end in own if end.t_s >= count.t_s), count.hit)

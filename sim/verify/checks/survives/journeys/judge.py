@@ -14,13 +14,13 @@ from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity
-from sim.servers.discovered.usage import Role
+from sim.servers.discovered.usage import LocationRole
 from sim.support.wording import listed
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.subjects import Subjects, end_of_log, last_error_line, not_checked
 from sim.verify.checks.survives.journeys.blame import Blame
 from sim.verify.checks.survives.journeys.rules import IN_DRILLS, IN_UPGRADE, JOURNEY_FAILS, NOT_TESTED, RuleSet
-from sim.verify.checks.survives.journeys.turns import Turn, turns_of
+from sim.verify.checks.survives.journeys.turns import CountedTurn, turns_of
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import DrillsPlanned, JobState
 from sim.verify.events.journeys import Idleness, JourneyTried, journey_name
@@ -99,9 +99,9 @@ def _not_working(journey: JourneyTried, running: Running) -> Result:
         )
     is_client_error = HTTPStatus.BAD_REQUEST <= journey.status < HTTPStatus.INTERNAL_SERVER_ERROR
     if doubt := running.doubts.about_answer(subject, journey.log, is_client_error=is_client_error):
-        return NOT_TESTED.unknown(subject, f"{what}, but {doubt}.", *evidence, **details | {"mend": doubt.fix})
+        return NOT_TESTED.unknown(subject, f"{what}, but {doubt}.", *evidence, **details | {"fix": doubt.fix})
     details["facts"] = Facts(quotes=end_of_log(journey.log))
-    return JOURNEY_FAILS.failed(subject, f"{what}.", *evidence, **details | {"mend": journey.fix or JOURNEY_FAILS.mend})
+    return JOURNEY_FAILS.failed(subject, f"{what}.", *evidence, **details | {"fix": journey.fix or JOURNEY_FAILS.fix})
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,7 +117,7 @@ class _Judge:
     def _name(self) -> str:
         return f"journey {journey_name(self.journey.target)}"
 
-    def results(self, turns: Sequence[Turn]) -> Iterator[Result]:
+    def results(self, turns: Sequence[CountedTurn]) -> Iterator[Result]:
         if not self.journey.is_ok:
             yield self.not_tried()
             return
@@ -132,11 +132,11 @@ class _Judge:
             yield from self._judge(self.rules.repeated, counted, self._repeat, "none is repeated")
 
     def _judge(
-        self, rule: Rule, turns: Sequence[Turn], failure_in: Callable[[Turn], Result | None], holds: str
+        self, rule: Rule, turns: Sequence[CountedTurn], failure_in: Callable[[CountedTurn], Result | None], holds: str
     ) -> Iterator[Result]:
         """The failures by workload, and a PASS for each other workload that was hit in a turn without one."""
         failures: dict[str, list[Result]] = defaultdict(list)
-        good_turns: dict[str, list[Turn]] = defaultdict(list)
+        good_turns: dict[str, list[CountedTurn]] = defaultdict(list)
         for turn in turns:
             if failure := failure_in(turn):
                 failures[failure.subject].append(failure)
@@ -149,23 +149,21 @@ class _Judge:
             if workload not in failures:
                 yield self._passed(rule, workload, shown_in, holds)
 
-    def _passed(self, rule: Rule, workload: str, turns: Sequence[Turn], holds: str) -> Result:
+    def _passed(self, rule: Rule, workload: str, turns: Sequence[CountedTurn], holds: str) -> Result:
         acknowledged = sum(turn.balance.acknowledged for turn in turns)
         drills = tuple(dict.fromkeys(turn.drill for turn in turns))
         message = f"Of {acknowledged} acknowledged writes of {self._name}, {holds} ({', '.join(drills)})."
         details = self._details(workload, drills) | {"numbers": {"acknowledged": acknowledged}}
         return rule.passed(workload, message, self._route(), **details)
 
-    def _idle_workers(self, turns: Sequence[Turn], blamed: set[str]) -> Iterator[Result]:
+    def _idle_workers(self, turns: Sequence[CountedTurn], blamed: set[str]) -> Iterator[Result]:
         """A drill shows nothing about a worker that may have held no job. Those ``blamed`` for a loss did hold one."""
         for worker in sorted(set(self.journey.workers) - blamed):
             by_drill = {turn.drill: idleness for turn in turns if (idleness := turn.idleness_of(worker))}
             if by_drill:
                 what = f"does not show that {self.subjects.name(worker)} held a job ({', '.join(by_drill)})."
                 reasons = sorted(set(by_drill.values()))
-                details = not_checked(NotChecked.NO_FAULT) | {
-                    "mend": " ".join(_KEEP_BUSY[reason] for reason in reasons)
-                }
+                details = not_checked(NotChecked.NO_FAULT) | {"fix": " ".join(_KEEP_BUSY[reason] for reason in reasons)}
                 details["facts"] = Facts(
                     drills=tuple(drill for drill in by_drill if by_drill[drill] in _WITHOUT_BACKLOG)
                 )
@@ -173,7 +171,7 @@ class _Judge:
                 evidence = [*(_WHY_IDLE[reason] for reason in reasons), *sorted(count_failures)]
                 yield self._unknown(what, details, *evidence, subject=worker)
 
-    def _careless_program(self, turns: Sequence[Turn]) -> Blame | None:
+    def _careless_program(self, turns: Sequence[CountedTurn]) -> Blame | None:
         """One that has lost writes with its process. It is then also the one that drops them in an outage."""
         dropping = (turn for turn in turns if turn.balance.lost and not turn.balance.vanished)
         blames = (turn.suspects.blame_for_loss(turn.balance) for turn in dropping)
@@ -182,7 +180,7 @@ class _Judge:
     def _is_a_program(self, blame: Blame) -> bool:
         return blame.workload in self.journey.path and blame.workload not in self.subjects.servers
 
-    def _loss(self, careless: Blame | None, turn: Turn) -> Result | None:
+    def _loss(self, careless: Blame | None, turn: CountedTurn) -> Result | None:
         balance = turn.balance
         if not balance.lost:
             return None
@@ -198,16 +196,16 @@ class _Judge:
         numbers = {"acknowledged": balance.examined, "lost": len(balance.lost)}
         origin = Origin.MANIFESTS if blame.problem else Origin.IMAGES
         facts = replace(failure.facts, problem=blame.problem)
-        return replace(failure, mend=blame.fix, numbers=numbers, origin=origin, facts=facts)
+        return replace(failure, fix=blame.fix, numbers=numbers, origin=origin, facts=facts)
 
-    def _repeat(self, turn: Turn) -> Result | None:
+    def _repeat(self, turn: CountedTurn) -> Result | None:
         repeated = turn.balance.repeated
         if not repeated:
             return None
         workload = turn.suspects.blame_for_repeat()
         return self._failed(self.rules.repeated, workload, turn, repeated, "took effect more than once")
 
-    def _stuck(self, turn: Turn) -> Result | None:
+    def _stuck(self, turn: CountedTurn) -> Result | None:
         balance, count = turn.balance, turn.balance.count
         if not balance.stuck and not balance.delayed:
             return None
@@ -221,12 +219,14 @@ class _Judge:
         if balance.stuck:
             what = "were left stuck" if count.unfinished else "did not arrive"
             return self._failed(self.rules.stuck, workload, turn, balance.stuck, what, *evidence)
-        places = (found.queue for found in count.unfinished if found.queue.location.role is not Role.QUEUED)
+        places = (found.queue for found in count.unfinished if found.queue.location.role is not LocationRole.QUEUED)
         what = f"were left waiting in {listed(map(str, places))}"
         failure = self._failed(self.rules.stuck, workload, turn, balance.delayed, what, *evidence)
-        return replace(failure, severity=Severity.WARNING, mend=_REDELIVER_SOONER)
+        return replace(failure, severity=Severity.WARNING, fix=_REDELIVER_SOONER)
 
-    def _failed(self, rule: Rule, workload: str, turn: Turn, ids: tuple[str, ...], what: str, *evidence: str) -> Result:
+    def _failed(
+        self, rule: Rule, workload: str, turn: CountedTurn, ids: tuple[str, ...], what: str, *evidence: str
+    ) -> Result:
         hit, count = turn.suspects.hit, turn.balance.count
         on_path = [other for other in hit if other != workload and other in self.journey.path]
         when = f"when {count.when}" if workload in hit else f"by a fault of {self.subjects.names(on_path or hit)}"
@@ -257,7 +257,7 @@ class _Judge:
         ]
         return " → ".join(filter(None, stages))
 
-    def _why_not_counted(self, turn: Turn) -> tuple[str, bool] | None:
+    def _why_not_counted(self, turn: CountedTurn) -> tuple[str, bool] | None:
         """The reason, and whether that leaves the verdict open."""
         balance, count = turn.balance, turn.balance.count
         if not count.is_ok:
@@ -269,7 +269,7 @@ class _Judge:
             return f"none was acknowledged: {failure}", True
         return None
 
-    def _not_counted(self, turns: Sequence[Turn]) -> Iterator[Result]:
+    def _not_counted(self, turns: Sequence[CountedTurn]) -> Iterator[Result]:
         reasons = [
             (f"was not counted ({turn.drill}): {reason[0]}", reason[1])
             for turn in turns
@@ -292,7 +292,7 @@ class _Judge:
 
     def not_tried(self) -> Result:
         journey = self.journey
-        details: Details = {"mend": journey.fix}
+        details: Details = {"fix": journey.fix}
         evidence = journey.evidence.splitlines()
         if journey.part == ops.UPGRADE:  # the new version may have added its requests
             return self._unknown(

@@ -16,7 +16,7 @@ LOSES_WRITES = Rule(
     finds="A write of a journey was acknowledged, and after a drill it is missing, and no queue or other place "
     "has a job for it.",
     reason="The customer has been told that the order is accepted, and nobody will ever see it.",
-    mend="Answer only once the write is committed or its message is confirmed, and acknowledge a job only once its "
+    fix="Answer only once the write is committed or its message is confirmed, and acknowledge a job only once its "
     "result is stored.",
 )
 REPEATS_WRITES = Rule(
@@ -28,7 +28,7 @@ REPEATS_WRITES = Rule(
     finds="After a drill, a write of a journey is there more often than one was before any fault. sim has sent it "
     'once. It is no finding with `repeats = "allowed"`.',
     reason="A redelivered job charges, ships or mails a second time.",
-    mend="Make the job idempotent: store its id under a unique key, in the same transaction as its result. If a "
+    fix="Make the job idempotent: store its id under a unique key, in the same transaction as its result. If a "
     'repeat does no harm, set repeats = "allowed" in the journey.',
 )
 STUCK_WRITES = Rule(
@@ -40,7 +40,7 @@ STUCK_WRITES = Rule(
     finds="A write of a journey is still in a queue when nothing has moved for 60 s, or its workers get neither it nor "
     "later writes done. It is a warning if a worker had taken it or it is set aside, so that it may still return.",
     reason="Nothing is lost yet, but the customer waits until somebody notices, or for an hour's visibility timeout.",
-    mend="Have the worker consume again after a connection error, and retry the jobs that have failed.",
+    fix="Have the worker consume again after a connection error, and retry the jobs that have failed.",
 )
 JOURNEY_FAILS = Rule(
     "journey-fails",
@@ -50,7 +50,7 @@ JOURNEY_FAILS = Rule(
     finds="Before any fault, a journey's request keeps getting a server error, 404, 405 or no answer, its "
     "acknowledged writes stay in a queue or vanish, or it works only on some pods or on each alone.",
     reason="The pods are Ready, and your users cannot do what the journey does.",
-    mend="Correct the setting or the code behind the quoted answer and log, or the journey's URL in sim.toml.",
+    fix="Correct the setting or the code behind the quoted answer and log, or the journey's URL in sim.toml.",
 )
 NOT_TESTED = Rule(
     "journey-not-tested",
@@ -62,7 +62,7 @@ NOT_TESTED = Rule(
     "writes may reach a namespace or host that is not disposable. "
     "Nor is a worker in a drill that may have hit it between two jobs.",
     reason="Without it, nothing shows that the application keeps the writes that it accepts.",
-    mend="Correct the request that the result names.",
+    fix="Correct the request that the result names.",
     can_fail=False,
 )
 UPGRADE_REPEATS_WRITES = replace(
@@ -72,7 +72,7 @@ UPGRADE_REPEATS_WRITES = replace(
     promise="Each write takes effect once in the upgrade",
     finds="With `--against`: as `journey-repeats-writes`, for the writes before and during the upgrade.",
     reason="A job that an old worker has begun, or that a migration replays, is carried out again by the new version.",
-    mend="Let old workers finish their jobs after SIGTERM, and store each job's id under a unique key that both "
+    fix="Let old workers finish their jobs after SIGTERM, and store each job's id under a unique key that both "
     "versions use.",
 )
 UPGRADE_STUCK_WRITES = replace(
@@ -82,7 +82,7 @@ UPGRADE_STUCK_WRITES = replace(
     promise="Accepted writes are carried out after the upgrade",
     finds="With `--against`: as `journey-writes-stuck`, for the writes before and during the upgrade.",
     reason="The jobs that the old version has queued wait for a worker that no longer exists.",
-    mend="Let the new version consume the queues and the message format of the old one until they are empty.",
+    fix="Let the new version consume the queues and the message format of the old one until they are empty.",
 )
 
 

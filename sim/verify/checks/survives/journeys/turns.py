@@ -15,7 +15,7 @@ from sim.verify.events.journeys import Idleness, JourneyCounted, JourneyTried, J
 
 
 @dataclass(frozen=True, slots=True)
-class Turn:
+class CountedTurn:
     """A count, with the workloads on which the fault took effect."""
 
     balance: TurnBalance
@@ -39,22 +39,22 @@ class Turn:
 
 def turns_of(
     journey: JourneyTried, judged: Sequence[Observation], all_attempts: Sequence[Observation], subjects: Subjects
-) -> list[Turn]:
+) -> list[CountedTurn]:
     """The turns of the attempts that are ``judged``.
 
     The books are kept over ``all_attempts``: what one has lost stays missing, and is not lost again by the next turn.
     """
     counts = {
-        (count.lane, count.t_s): count for count in JourneyCounted.all_in(judged) if count.target == journey.target
+        (count.track, count.t_s): count for count in JourneyCounted.all_in(judged) if count.target == journey.target
     }
     return [
         replace(turn, balance=replace(turn.balance, count=count))
         for turn in _with_late_losses_moved(list(_all_turns(journey, all_attempts, subjects)))
-        if (count := counts.get((turn.balance.count.lane, turn.counted_s)))
+        if (count := counts.get((turn.balance.count.track, turn.counted_s)))
     ]
 
 
-def _all_turns(journey: JourneyTried, observations: Sequence[Observation], subjects: Subjects) -> Iterator[Turn]:
+def _all_turns(journey: JourneyTried, observations: Sequence[Observation], subjects: Subjects) -> Iterator[CountedTurn]:
     histories, ends = by_workload(observations), TurnEnd.all_in(observations)
     history = histories[journey.target]
     balances = balances_of(journey, JourneyWrite.all_in(history), JourneyCounted.all_in(history))
@@ -62,7 +62,7 @@ def _all_turns(journey: JourneyTried, observations: Sequence[Observation], subje
     for balance in balances:
         if hit := hit_before(balance.count, ends):
             lossy = _servers_that_lost_writes(hit, balance.count.part, histories, subjects) if has_losses else []
-            yield Turn(balance, Suspects(journey, hit, lossy, subjects))
+            yield CountedTurn(balance, Suspects(journey, hit, lossy, subjects))
 
 
 def _servers_that_lost_writes(
@@ -77,7 +77,7 @@ def _servers_that_lost_writes(
     return lossy
 
 
-def _with_late_losses_moved(turns: list[Turn]) -> list[Turn]:
+def _with_late_losses_moved(turns: list[CountedTurn]) -> list[CountedTurn]:
     for number, turn in enumerate(turns):
         if turn.balance.vanished and (culprit := _culprit_of(turn, turns)) is not turn:
             turns[turns.index(culprit)] = replace(culprit, balance=culprit.balance.with_vanished_of(turn.balance))
@@ -85,7 +85,7 @@ def _with_late_losses_moved(turns: list[Turn]) -> list[Turn]:
     return turns
 
 
-def _culprit_of(turn: Turn, turns: Sequence[Turn]) -> Turn:
+def _culprit_of(turn: CountedTurn, turns: Sequence[CountedTurn]) -> CountedTurn:
     """The latest fault of their store since the vanished writes were seen, or else of a workload on their way.
 
     A read may have seen them in a cache. So a store that has lost sim's own writes counts since they were sent.

@@ -52,11 +52,11 @@ def _lost(server: Server, data: KeptData, lost: set[str], written_before: set[st
         message = f"{len(old)} of {len(written_before)} {noun} written before the upgrade are missing after it."
         details = details | {"severity": Severity.ERROR if is_cache else Severity.CRITICAL}
         if not data.moved:
-            details["mend"] = _fix_on_the_same_volume(data.start_changes)
+            details["fix"] = _fix_on_the_same_volume(data.start_changes)
     else:
         message = f"{len(lost)} {noun} that it acknowledged during the upgrade are missing after it."
         details = details | {"severity": Severity.WARNING if is_cache else Severity.CRITICAL}
-        details["mend"] = "Stop the old server before the new one starts, and let it shut down cleanly."
+        details["fix"] = "Stop the old server before the new one starts, and let it shut down cleanly."
     evidence = []
     if data.moved:
         evidence.append(data.moved)

@@ -59,7 +59,7 @@ def _left_behind(seen: FilesUpgraded, left: Sequence[MountAfterUpgrade], subject
         aspect=predicted.OF_FILES,
         severity=if_needed if is_needed else Severity.WARNING,
         place=_place(seen.target, paths[0], subjects),
-        mend=predicted.KEEP_THE_PVC,
+        fix=predicted.KEEP_THE_PVC,
         facts=Facts(data_directory=paths[0]),
     )
 
@@ -73,7 +73,7 @@ def _not_found_again(subject: str, unused: Sequence[DataFiles], subjects: Subjec
         aspect=predicted.OF_FILES,
         severity=Severity.CRITICAL,
         place=_place(subject, path, subjects),
-        mend=f"Keep the mountPath {path}, or tell the application where its files are now.",
+        fix=f"Keep the mountPath {path}, or tell the application where its files are now.",
         facts=Facts(data_directory=path),
     )
 

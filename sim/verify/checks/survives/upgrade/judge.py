@@ -23,7 +23,7 @@ from sim.verify.events.upgrade import (
     Answers,
     DataRead,
     KeptBecause,
-    Login,
+    LoginAttempt,
     MissingKey,
     ServerSideUpdate,
     ServiceGap,
@@ -43,7 +43,7 @@ NOT_TRIED = Rule(
     "`--context`. This is not checked or UNKNOWN, and never fails.",
     reason="Both versions may work on an empty cluster while the upgrade from one to the other loses data or is "
     "rejected.",
-    mend="Give --against a Git revision or a path, and run on sim's own cluster.",
+    fix="Give --against a Git revision or a path, and run on sim's own cluster.",
     can_fail=False,
 )
 _INVALID = "422"
@@ -86,7 +86,7 @@ def _judge_object(history: Sequence[Observation], began_s: float, subjects: Subj
         yield judge_data(read, history, began_s, subjects)
     for files in FilesUpgraded.all_in(history):
         yield judge_upgraded_files(files, subjects)
-    yield from judge_logins(Login.all_in(history), subjects)
+    yield from judge_logins(LoginAttempt.all_in(history), subjects)
     for answers in Answers.all_in(history):
         yield judge_answers(answers, subjects)
     for gap in ServiceGap.all_in(history):
@@ -104,7 +104,7 @@ def _judge_update(update: Update, subjects: Subjects) -> Iterator[Result]:
     elif update.code == _INVALID:
         message = "It cannot be applied over the old version, although it can on an empty cluster."
         fix = predicted.immutable_field_fix(subject.partition(" ")[0])
-        yield REJECTED.failed(subject, message, update.message, **details | {"severity": Severity.ERROR, "mend": fix})
+        yield REJECTED.failed(subject, message, update.message, **details | {"severity": Severity.ERROR, "fix": fix})
     else:  # such as a larger PVC, which depends on the storage class
         message = "sim's cluster did not accept its update, and yours may."
         yield REJECTED.unknown(subject, message, update.message, **details | not_checked(NotChecked.OTHER_NODES))
@@ -133,7 +133,7 @@ def _judge_rollout(rollout: Upgraded, subjects: Subjects) -> Result:
     evidence = not_ready_evidence(cause)
     details["facts"] = not_ready_facts(cause)
     if missing := rollout.missing:
-        details["mend"] = _missing_key_fix(missing)
+        details["fix"] = _missing_key_fix(missing)
         details["facts"] = replace(details["facts"], referenced=f"{missing.kind} {missing.name}", key=missing.key)
     if doubt := doubt_of(cause):
         return STALLS.unknown(subject, message, *evidence, doubt, **details | {"shortage": shortage_behind(cause)})

@@ -16,7 +16,7 @@ from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.predicted import upgrade as predicted
 from sim.verify.checks.subjects import Subjects, end_of_log, log_lines, not_checked
 from sim.verify.checks.survives.requests import failures_in_words, how_it_failed, requests_after_good_baseline
-from sim.verify.events.clients import Request
+from sim.verify.events.clients import ServiceRequest
 from sim.verify.events.upgrade import Answers, ServiceGap
 
 BREAKS_REQUESTS = Rule(
@@ -29,7 +29,7 @@ BREAKS_REQUESTS = Rule(
     "applied over it.",
     reason="Tests on an empty database pass, but production has the old version's schema and data, and fails as "
     "soon as the release is deployed.",
-    mend="Try the path on a fresh installation of the new version. If it works there, the schema, data or accounts of "
+    fix="Try the path on a fresh installation of the new version. If it works there, the schema, data or accounts of "
     "the old version need a migration; otherwise correct the new version's code or settings.",
 )
 DOWNTIME = Rule(
@@ -42,7 +42,7 @@ DOWNTIME = Rule(
     "request for 2 s. It is an error if the endpoints do not come back, and not checked where every rollout has that "
     "downtime.",
     reason="A Service changes at once, but its pods are replaced gradually. Users see errors during this one release.",
-    mend="Keep its selector and targetPort valid for both old and new pods until the rollout has finished.",
+    fix="Keep its selector and targetPort valid for both old and new pods until the rollout has finished.",
 )
 _MIGRATE = "Add a migration for the schema, data or accounts that the old version has left behind."
 _CORRECT_THE_RELEASE = "The old data is not the cause: correct the new version's code or settings for that path."
@@ -63,7 +63,7 @@ def judge_answers(answers: Answers, subjects: Subjects) -> Result:
         return BREAKS_REQUESTS.unknown(subject, message, *evidence, shortage, **details | {"shortage": shortage})
     if failing.works_when_fresh is not None:
         message += f" On a fresh installation it {'works' if failing.works_when_fresh else 'fails too'}."
-        details["mend"] = _MIGRATE if failing.works_when_fresh else _CORRECT_THE_RELEASE
+        details["fix"] = _MIGRATE if failing.works_when_fresh else _CORRECT_THE_RELEASE
     problem = Problem.FAILS_WHEN_FRESH if failing.works_when_fresh is False else None
     details["facts"] = Facts(problem=problem, quotes=end_of_log(failing.log))
     return BREAKS_REQUESTS.failed(subject, message, *evidence, **details)
@@ -71,7 +71,7 @@ def judge_answers(answers: Answers, subjects: Subjects) -> Result:
 
 def judge_downtime(gap: ServiceGap, history: Sequence[Observation], began_s: float, subjects: Subjects) -> Result:
     """The downtime of one Service: the time without an endpoint, or in which all requests on a path failed."""
-    sent = [request for request in Request.all_in(history) if request.port in gap.ports]
+    sent = [request for request in ServiceRequest.all_in(history) if request.port in gap.ports]
     with_baseline = requests_after_good_baseline(sent, began_s)
     failures = _longest_failure(with_baseline)
     failing_s = _duration_s(failures)
@@ -89,7 +89,7 @@ def judge_downtime(gap: ServiceGap, history: Sequence[Observation], began_s: flo
         during = [request for request in sent if request.t_s >= began_s]
         return _judge_no_downtime_seen(gap, during, with_baseline, evidence, details)
     message = f"Its requests failed for {lasted(failing_s * 1000)} while the new version was applied."
-    details["mend"] = "Let old and new pods both work during the rollout, and be Ready only when they do."
+    details["fix"] = "Let old and new pods both work during the rollout, and be Ready only when they do."
     if (shortage := shortage_in(gap)) and any(request.failure == "timeout" for request in failures):
         details["shortage"] = shortage
         return DOWNTIME.unknown(gap.target, message, *evidence, shortage, **details | not_checked(NotChecked.MACHINE))
@@ -99,7 +99,7 @@ def judge_downtime(gap: ServiceGap, history: Sequence[Observation], began_s: flo
 def _judge_downtime(gap: ServiceGap, message: str, evidence: Sequence[str], details: Details) -> Result:
     """FAIL, unless every rollout has that downtime."""
     if gap.expected:
-        details = details | {"severity": Severity.WARNING, "mend": ""}
+        details = details | {"severity": Severity.WARNING, "fix": ""}
         return DOWNTIME.unknown(
             gap.target, message, gap.expected, *evidence, **details | not_checked(NotChecked.AS_DESIGNED)
         )
@@ -108,8 +108,8 @@ def _judge_downtime(gap: ServiceGap, message: str, evidence: Sequence[str], deta
 
 def _judge_no_downtime_seen(
     gap: ServiceGap,
-    during: Sequence[Request],
-    with_baseline: Sequence[Request],
+    during: Sequence[ServiceRequest],
+    with_baseline: Sequence[ServiceRequest],
     evidence: Sequence[str],
     details: Details,
 ) -> Result:
@@ -126,11 +126,11 @@ def _judge_no_downtime_seen(
     return DOWNTIME.passed(gap.target, f"{message}.", *evidence, **details)
 
 
-def _longest_failure(requests: Sequence[Request]) -> list[Request]:
+def _longest_failure(requests: Sequence[ServiceRequest]) -> list[ServiceRequest]:
     """The longest streak of failures on one path. A probe's path may answer all the while."""
-    longest: list[Request] = []
+    longest: list[ServiceRequest] = []
     longest_s = -math.inf
-    streaks: dict[tuple[str, int, str], list[Request]] = {}
+    streaks: dict[tuple[str, int, str], list[ServiceRequest]] = {}
     for request in requests:
         if not _shows_downtime(request):
             streaks.pop(request.route, None)
@@ -142,11 +142,11 @@ def _longest_failure(requests: Sequence[Request]) -> list[Request]:
     return longest
 
 
-def _shows_downtime(request: Request) -> bool:
+def _shows_downtime(request: ServiceRequest) -> bool:
     """Whether it got no answer or a server error. A path that the new program does not have is no downtime."""
     is_server_error = request.status >= HTTPStatus.INTERNAL_SERVER_ERROR
     return request.outcome is Outcome.FAILED and (bool(request.failure) or is_server_error)
 
 
-def _duration_s(requests: Sequence[Request]) -> float:
+def _duration_s(requests: Sequence[ServiceRequest]) -> float:
     return requests[-1].t_s - requests[0].t_s if requests else 0.0

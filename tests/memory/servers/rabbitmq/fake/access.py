@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from sim.errors import Refused, Unreachable
-from sim.servers.answers import Answer
+from sim.servers.answers import AccessAnswer
 from sim.servers.rabbitmq.permission_probes import BrokerAttempt, Patterns
 from tests.memory.servers.rabbitmq.fake.cluster import FakeBrokerCluster
 from tests.memory.servers.rabbitmq.fake.queues import FakeBroker, FakeUser
@@ -18,22 +18,26 @@ class FakeBrokerAccess:
     def __init__(self, broker: FakeBroker) -> None:
         self._broker = broker
 
-    def attempts(self, user: str, password: str, vhost: str, attempts: Sequence[BrokerAttempt]) -> tuple[Answer, ...]:
+    def attempts(
+        self, user: str, password: str, vhost: str, attempts: Sequence[BrokerAttempt]
+    ) -> tuple[AccessAnswer, ...]:
         login = FakeBrokerCluster(self._broker).handshake(self._node(), user, password, vhost)
         if not login.accepted:
             return (login,)
         patterns = Patterns(*self._broker.permissions[vhost][user])
         return tuple(self._tried(user, patterns, attempt) for attempt in attempts)
 
-    def _tried(self, user: str, patterns: Patterns, attempt: BrokerAttempt) -> Answer:
+    def _tried(self, user: str, patterns: Patterns, attempt: BrokerAttempt) -> AccessAnswer:
         if not attempt.allowed_by(patterns):
-            return Answer(accepted=False, code="403", message=f"ACCESS_REFUSED - {attempt.resource} for user '{user}'")
+            return AccessAnswer(
+                accepted=False, code="403", message=f"ACCESS_REFUSED - {attempt.resource} for user '{user}'"
+            )
         if attempt.action == "purge" and attempt.resource in self._broker.queues:
             self._broker.queues[attempt.resource].messages.clear()
         if attempt.action == "declare-queue":
             self._broker.declare(attempt.resource, {}, None)
         code = self._reply_if_permitted(attempt)
-        return Answer(accepted=code == "0", code=code)
+        return AccessAnswer(accepted=code == "0", code=code)
 
     def _reply_if_permitted(self, attempt: BrokerAttempt) -> str:
         """The reply of a real broker to a permitted operation. The operations are designed to fail harmlessly."""
@@ -48,12 +52,12 @@ class FakeBrokerAccess:
             case _:
                 return "0"
 
-    def management(self, user: str, password: str, path: str) -> Answer:
+    def management(self, user: str, password: str, path: str) -> AccessAnswer:
         self._node()
         known = self._broker.users.get(user)
         if known is None or known.password != password or not known.tags:
-            return Answer(accepted=False, code="401", message="Not management user")
-        return Answer(accepted=True, code="200", message=path)
+            return AccessAnswer(accepted=False, code="401", message="Not management user")
+        return AccessAnswer(accepted=True, code="200", message=path)
 
     def make_user(self, user: str, password: str, tags: tuple[str, ...] = ()) -> None:
         self._node()

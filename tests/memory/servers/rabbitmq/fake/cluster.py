@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from sim.errors import Refused, Unreachable
-from sim.servers.protocol import Answer
+from sim.servers.protocol import AccessAnswer
 from sim.servers.protocols.messaging_protocol import (
     Consumer,
     ConsumerMode,
@@ -44,18 +44,18 @@ class FakeBrokerCluster:
             self._broker.settle()
         return self._broker
 
-    def handshake(self, node: str, user: str, password: str, vhost: str) -> Answer:
+    def handshake(self, node: str, user: str, password: str, vhost: str) -> AccessAnswer:
         self._processes.require(node)
         known = self._broker.users.get(user)
         loopback_only = user == "guest" and self._broker.nodes[node].settings.get("loopback_users.guest") != "false"
         wrong = known is None or known.password != password
         if (wrong and self._broker.check_passwords) or loopback_only:
-            return Answer(accepted=False, code="403", message=f"ACCESS_REFUSED - login refused for user '{user}'")
+            return AccessAnswer(accepted=False, code="403", message=f"ACCESS_REFUSED - login refused for user '{user}'")
         if vhost not in self._broker.vhosts:
-            return Answer(accepted=False, code="530", message=f"NOT_ALLOWED - vhost {vhost} not found")
+            return AccessAnswer(accepted=False, code="530", message=f"NOT_ALLOWED - vhost {vhost} not found")
         if user not in self._broker.permissions.get(vhost, {}):
-            return Answer(accepted=False, code="530", message=f"NOT_ALLOWED - access to vhost {vhost} refused")
-        return Answer(accepted=True, code="0")
+            return AccessAnswer(accepted=False, code="530", message=f"NOT_ALLOWED - access to vhost {vhost} refused")
+        return AccessAnswer(accepted=True, code="0")
 
     def tuning(self, node: str) -> Tuning:
         self._processes.require(node)

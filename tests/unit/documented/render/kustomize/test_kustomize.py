@@ -23,7 +23,7 @@ from sim.documented.render.owned_files import write_owned
 from sim.documented.servers.planning.pods import build_plan
 from sim.documented.servers.vault.entries import vault_places
 from sim.errors import BadInput
-from sim.manifests.policies.loading import Manifests
+from sim.manifests.policies.loading import PolicyManifests
 from sim.manifests.read.kustomize import ORIGIN, Recipe
 from sim.manifests.read.kustomize import build as build_recipe
 from sim.manifests.read.policies import load_manifests
@@ -166,7 +166,7 @@ def test_overlay_network_policies_are_the_enforced_ones_plus_those_of_jobs_and_o
     assert {name: policy for name, policy in deployed.items() if name not in added} == enforced
 
 
-def _counterparts(manifests: Manifests, plan: Plan) -> dict[str, str]:
+def _counterparts(manifests: PolicyManifests, plan: Plan) -> dict[str, str]:
     """Planned pod → built pod with the same namespace and app label."""
     built = {
         (pod.namespace, pod.labels.get("app") or pod.labels.get("app.kubernetes.io/name")): pod.full_name

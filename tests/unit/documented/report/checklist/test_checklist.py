@@ -15,8 +15,8 @@ from click.testing import CliRunner
 from sim.cli.runs.checklist import checklist
 from sim.documented.backends.preparing import available_kinds
 from sim.documented.record import RECORD_FILE, ScenarioResult, read_record
-from sim.documented.report.checklist.boxes import BOXES, Manifests, Phase, Runs
-from sim.documented.report.checklist.evidence import Evidence, State, tick
+from sim.documented.report.checklist.boxes import BOXES, ChecklistPhase, RequiredKinds, Runs
+from sim.documented.report.checklist.evidence import ChecklistEvidence, State, tick
 from sim.documented.run.selection import applicable, select
 from sim.errors import BadInput
 from sim.manifests.audit.audit import RULES
@@ -73,15 +73,15 @@ def one_manifest(tmp_path_factory: pytest.TempPathFactory) -> tuple[str, str]:
 
 def test_every_documented_box_refers_to_existing_scenarios_or_audit_rules() -> None:
     assert Counter(box.phase for box in BOXES) == {
-        Phase.PRE_PRODUCTION: 10,
-        Phase.DEPLOYMENT: 9,
-        Phase.POST_DEPLOYMENT: 8,
+        ChecklistPhase.PRE_PRODUCTION: 10,
+        ChecklistPhase.DEPLOYMENT: 9,
+        ChecklistPhase.POST_DEPLOYMENT: 8,
     }
     rules = {rule.name for rule in RULES}
     for box in BOXES:
         if isinstance(box.evidence, Runs):
             assert all(select(SCENARIOS, [pattern]) for pattern in box.evidence.patterns)
-        elif isinstance(box.evidence, Manifests):
+        elif isinstance(box.evidence, RequiredKinds):
             assert rules.issuperset(box.evidence.rules)
 
 
@@ -176,7 +176,9 @@ def test_checklist_of_one_phase_is_written_as_an_html_page(tmp_path: Path, one_m
     done = CliRunner().invoke(checklist, arguments, standalone_mode=False)
     assert done.return_value == 3
     assert "Before production" not in done.output
-    assert all(box.text in page.read_text(encoding="utf-8") for box in BOXES if box.phase is Phase.POST_DEPLOYMENT)
+    assert all(
+        box.text in page.read_text(encoding="utf-8") for box in BOXES if box.phase is ChecklistPhase.POST_DEPLOYMENT
+    )
 
 
 def test_box_tells_scenarios_that_have_not_run_from_unknown_ones(tmp_path: Path, one_manifest: tuple[str, str]) -> None:
@@ -192,7 +194,7 @@ def test_box_of_a_promise_that_is_given_up_is_not_met(tmp_path: Path, one_manife
 
 
 def test_box_without_applicable_scenarios_stays_open() -> None:
-    no_evidence = Evidence((), lambda _: (), (), datetime.now(UTC), timedelta(days=1))
+    no_evidence = ChecklistEvidence((), lambda _: (), (), datetime.now(UTC), timedelta(days=1))
     states = {tick(box, no_evidence).state for box in BOXES if isinstance(box.evidence, Runs)}
     assert states == {State.OPEN}
 

@@ -237,7 +237,7 @@ def test_interrupted_run_ends_its_scenarios_and_workers_and_writes_the_record(
         worker_run.run("pings/0", "waits/one", "waits/two", "pings/1", "alone/measures")
     thread.join()
     assert time.monotonic() - began_s < _TIMEOUT_S
-    assert worker_run.ops("waits/one") == worker_run.ops("waits/two") == ["broke", "mended", RIG_FAULT]
+    assert worker_run.ops("waits/one") == worker_run.ops("waits/two") == ["broke", "healed", RIG_FAULT]
     verdicts = {r.name: r.verdict for r in read_record(worker_run.directory / RECORD_FILE).scenarios}
     assert verdicts.pop("pings/0") is Status.PASS
     assert set(verdicts.values()) == {Status.UNKNOWN}
@@ -274,7 +274,7 @@ def test_worker_undoes_its_fault_and_ends_when_its_parent_dies(worker_run: Worke
             time.sleep(0.005)
         worker.process.stdin.close()
         assert worker.process.wait(timeout=_TIMEOUT_S) == 0
-    assert [o.op for o in read_history(given.history)] == ["broke", "mended", RIG_FAULT]
+    assert [o.op for o in read_history(given.history)] == ["broke", "healed", RIG_FAULT]
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import pytest
 from sim.documented.servers.mysql.backup.rows import Column, inserts, with_rows
 from sim.documented.servers.mysql.backup.schemas import Schemas, dump_definitions
 from sim.errors import Refused, RigError
-from sim.servers.mysql.dump_session import Session
+from sim.servers.mysql.dump_session import DumpSession
 
 _MARK = b"/*!40000 ALTER TABLE `t``1` DISABLE KEYS */;\n"
 
@@ -47,4 +47,4 @@ def test_answer_that_ends_early_is_an_error(error: RigError | None, expected: ty
             raise error
 
     with pytest.raises(expected):
-        Session("orders", client).rows("SELECT id FROM t")
+        DumpSession("orders", client).rows("SELECT id FROM t")

@@ -11,11 +11,11 @@ from sim.history import Observation, Outcome
 from sim.result import Step
 from sim.verdict import Status
 from sim.verify.checks.coverage import coverage_of
-from sim.verify.checks.judge import LIVE_STEPS, Evidence, judge_step
+from sim.verify.checks.judge import LIVE_STEPS, VerifyEvidence, judge_step
 from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.symptoms.rules import EXPLAINED
 from sim.verify.events import operations as ops
-from sim.verify.events.routes import Source
+from sim.verify.events.routes import RouteSource
 from tests.unit.samples.verifications.verify_live_sample import Object, seen, subject
 from tests.unit.verify.checks.conditions.histories import changed, in_drill, not_recovered, verdicts
 from tests.unit.verify.checks.survives.survives_helpers import DATABASE, SHOP, WEB, drill, unread, with_ledger
@@ -28,7 +28,7 @@ def _started(workload: Object, **detail: object) -> Observation:
 
 
 def _lacks_evidence(step: Step, *history: Observation, steps: Sequence[Step] = LIVE_STEPS) -> bool:
-    results = judge_step(step, steps, Evidence([_CLUSTER, *history], SHOP, None), finished=True)
+    results = judge_step(step, steps, VerifyEvidence([_CLUSTER, *history], SHOP, None), finished=True)
     return verdicts(results, no_evidence(step).name) == "UNKNOWN"
 
 
@@ -108,12 +108,12 @@ _ROUTE = replace(seen(ops.REQUEST, "Service shop/web", part=ops.SURVIVES), op=op
     ],
 )
 def test_the_upgrade_may_be_the_only_drill_and_hides_no_other(history, expected):
-    results = judge_step(Step.SURVIVES, LIVE_STEPS, Evidence(history, SHOP, None), finished=True)
+    results = judge_step(Step.SURVIVES, LIVE_STEPS, VerifyEvidence(history, SHOP, None), finished=True)
     assert verdicts(results, "does-not-recover") == expected
 
 
 def test_a_step_that_broke_off_keeps_its_verdicts_and_gets_no_second_unknown():
-    results = judge_step(Step.SURVIVES, LIVE_STEPS, Evidence([_CLUSTER, *_UPGRADE], SHOP, None), finished=False)
+    results = judge_step(Step.SURVIVES, LIVE_STEPS, VerifyEvidence([_CLUSTER, *_UPGRADE], SHOP, None), finished=False)
     assert [(result.rule.name, result.status) for result in results] == [("upgrade-rejected", Status.PASS)]
 
 
@@ -122,7 +122,7 @@ def test_a_step_that_broke_off_keeps_its_verdicts_and_gets_no_second_unknown():
 )
 def test_in_the_users_cluster_step_6_judges_the_http_load_alone(loads, expected):
     history = [*changed([_CLUSTER], ops.CLUSTER, shared=True), *loads]
-    results = judge_step(Step.FAST, LIVE_STEPS, Evidence(history, SHOP, None), finished=True)
+    results = judge_step(Step.FAST, LIVE_STEPS, VerifyEvidence(history, SHOP, None), finished=True)
     assert [result.rule.name for result in results] == expected
 
 
@@ -130,14 +130,14 @@ def test_in_the_users_cluster_step_6_judges_the_http_load_alone(loads, expected)
 def test_the_absence_of_symptoms_passes_only_beside_a_verdict_of_the_step(stand_ins, expected):
     watched = seen(ops.WATCH_ENDED, "", part=ops.SYMPTOMS, step=3, pods=2)
     history = [_started(WEB, stand_ins=stand_ins), _started(DATABASE, stand_ins=["main"]), watched]
-    results = judge_step(Step.STARTS, LIVE_STEPS, Evidence(history, SHOP, None), finished=True)
+    results = judge_step(Step.STARTS, LIVE_STEPS, VerifyEvidence(history, SHOP, None), finished=True)
     assert verdicts(results, EXPLAINED.name) == expected
 
 
 @pytest.mark.parametrize(("status", "expected"), [(200, "PASS"), (500, "error")])
 def test_a_url_is_judged_by_the_step_that_asked_it_even_if_the_watch_never_ended(status, expected):
     reply = {**_ROUTE.detail, "status": status, "host": "web", "pod": ""}
-    asked = seen(ops.ROUTE_CHECKED, WEB, part=ops.STARTS, name="web/", source=Source.URL, replies=[reply])
-    evidence = Evidence([_CLUSTER, _started(WEB), asked], SHOP, None)
+    asked = seen(ops.ROUTE_CHECKED, WEB, part=ops.STARTS, name="web/", source=RouteSource.URL, replies=[reply])
+    evidence = VerifyEvidence([_CLUSTER, _started(WEB), asked], SHOP, None)
     assert verdicts(judge_step(Step.STARTS, LIVE_STEPS, evidence, finished=True), "url-fails") == expected
     assert verdicts(judge_step(Step.FAST, LIVE_STEPS, evidence, finished=True), "url-fails") == ""

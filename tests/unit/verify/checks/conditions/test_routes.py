@@ -8,7 +8,7 @@ import pytest
 
 from sim.history import Outcome
 from sim.verify.checks.symptoms.routes import judge_routes
-from sim.verify.events.routes import Reply, RouteChecked, Source
+from sim.verify.events.routes import Reply, RouteChecked, RouteSource
 from tests.unit.verify.checks.conditions.histories import verdicts
 from tests.unit.verify.symptoms.histories import WEB, history_of, running_in
 
@@ -22,18 +22,18 @@ _SILENT = replace(_CUT, failure="timeout")
 @pytest.mark.parametrize(
     ("source", "replies", "fields", "expected"),
     [
-        (Source.URL, [replace(_GOOD, failure="timeout")], {}, "PASS"),
-        (Source.URL, [replace(_GOOD, failure="cut")], {}, "error"),
-        (Source.URL, [replace(_GOOD, status=400)], {}, "error"),
-        (Source.INGRESS, [_NOT_FOUND], {"has_path_below": True}, "PASS"),
-        (Source.INGRESS, [_NOT_FOUND], {}, "error"),
-        (Source.INGRESS, [_CUT], {"speaks_http": False}, "UNKNOWN"),
-        (Source.INGRESS, [_CUT], {"speaks_http": True}, "error"),
-        (Source.INGRESS, [_BROKEN], {"speaks_http": False}, "error"),
-        (Source.URL, [_CUT], {"speaks_http": False}, "error"),
-        (Source.URL, [_SILENT], {"contention": ((0, 60, 0.95),)}, "UNKNOWN"),
-        (Source.URL, [_SILENT, _BROKEN], {"contention": ((0, 60, 0.95),)}, "error"),
-        (Source.URL, [_SILENT], {}, "error"),
+        (RouteSource.URL, [replace(_GOOD, failure="timeout")], {}, "PASS"),
+        (RouteSource.URL, [replace(_GOOD, failure="cut")], {}, "error"),
+        (RouteSource.URL, [replace(_GOOD, status=400)], {}, "error"),
+        (RouteSource.INGRESS, [_NOT_FOUND], {"has_path_below": True}, "PASS"),
+        (RouteSource.INGRESS, [_NOT_FOUND], {}, "error"),
+        (RouteSource.INGRESS, [_CUT], {"speaks_http": False}, "UNKNOWN"),
+        (RouteSource.INGRESS, [_CUT], {"speaks_http": True}, "error"),
+        (RouteSource.INGRESS, [_BROKEN], {"speaks_http": False}, "error"),
+        (RouteSource.URL, [_CUT], {"speaks_http": False}, "error"),
+        (RouteSource.URL, [_SILENT], {"contention": ((0, 60, 0.95),)}, "UNKNOWN"),
+        (RouteSource.URL, [_SILENT, _BROKEN], {"contention": ((0, 60, 0.95),)}, "error"),
+        (RouteSource.URL, [_SILENT], {}, "error"),
     ],
 )
 def test_a_stream_another_protocol_or_a_stall_excuses_only_its_own_kind_of_failure(source, replies, fields, expected):

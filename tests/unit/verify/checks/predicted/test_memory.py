@@ -29,7 +29,7 @@ def test_a_bound_that_is_not_below_the_limit_is_a_warning(args, having):
     (found,) = predicted(args=args, **_LIMITED)
     assert f"a memory limit of 256Mi and {having}" in found.message
     assert (found.severity, found.place.file.rpartition("/0/")[2]) == ("warning", "resources/limits/memory")
-    assert f"--maxmemory {146 if '244' in having else 153}mb" in found.mend
+    assert f"--maxmemory {146 if '244' in having else 153}mb" in found.fix
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import asdict
 
-from sim.servers.discovered.usage import Location, Role
+from sim.servers.discovered.usage import Location, LocationRole
 from sim.verify.checks.survives.data.files import judge_files
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import DrillFacts
@@ -19,7 +19,7 @@ from tests.unit.samples.verifications.verify_live_sample import (
 )
 
 EMPTY, FILLED = {"/data/shop.db": sqlite(orders=[])}, {"/data/shop.db": Later(sqlite(orders=["a", "b"]))}
-ORDERS = Location("table", "/data/shop.db", Role.STORED, "orders")
+ORDERS = Location("table", "/data/shop.db", LocationRole.STORED, "orders")
 
 
 def replaced(manifest: Object, old: dict, new: dict, *history, after=(), pods: Pods | None = None):

@@ -181,7 +181,7 @@ def test_a_program_that_never_reconnects_is_reported_once_with_its_first_drill()
 def test_a_program_that_stays_broken_after_a_cold_start_is_told_to_retry_its_start() -> None:
     (found,) = judge_reconnects(turn(stuck(Outcome.OK), drill="cold start", hit=[WEB, STORE]), SHOP)
     assert found.message.startswith("It started before store (cold start)")
-    assert "retry" in found.mend
+    assert "retry" in found.fix
 
 
 @pytest.mark.parametrize(
@@ -337,4 +337,4 @@ def test_a_pod_that_holds_its_peers_back_is_told_of_the_pod_management_policy(
 ) -> None:
     down = seen(ops.DROPPED_OUT, WEB, ok=False, reason=reason, message="", definite=False, uncreated=uncreated)
     (result,) = judge_dropouts([down], Subjects(SHOP))
-    assert ("podManagementPolicy" in result.mend) == is_named
+    assert ("podManagementPolicy" in result.fix) == is_named

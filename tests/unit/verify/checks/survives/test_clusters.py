@@ -156,7 +156,7 @@ def test_a_deadlock_is_told_from_a_slow_start_and_from_a_crash(
     waiting = seen(ops.HELD_BACK, BROKER, part=drill.name, unready=["b-0"], uncreated=held[0], unpublished=held[1])
     found = list(judge_full_stop([*drilled(drill, BROKER, **cause), waiting], INVENTORY))
     assert verdicts(found) == [expected]
-    assert fix in found[0].mend
+    assert fix in found[0].fix
 
 
 @pytest.mark.parametrize(

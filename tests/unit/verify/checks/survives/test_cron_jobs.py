@@ -11,7 +11,7 @@ from sim.clock import SystemClock
 from sim.history import History, Outcome
 from sim.manifests.discover.connections.dependencies import names_outside_host
 from sim.result import Result
-from sim.servers.discovered.usage import Location, Role
+from sim.servers.discovered.usage import Location, LocationRole
 from sim.verdict import Fidelity, Status
 from sim.verify.checks.survives.cron_jobs import judge_cron_jobs
 from sim.verify.cluster.recorder import Recorder
@@ -33,8 +33,10 @@ from tests.unit.samples.verifications.verify_live_sample import (
 _DB, _REDIS = deployment("db", "mysql:8.0"), deployment("redis", "redis:7")
 _BACKUP, _CLEAN_UP = (cron_job(name, env=env(DB_HOST="db")) for name in ("backup", "clean-up"))
 _INVENTORY = inventory_of(_DB, _REDIS, service("db", 3306), _BACKUP, _CLEAN_UP)
-_ORDERS, _ARCHIVE = (DataPlace(subject(_DB), Location("table", name, Role.STORED)) for name in ("orders", "archive"))
-_DUMP = DataPlace("StatefulSet shop/s3", Location("bucket", "backups", Role.STORED))
+_ORDERS, _ARCHIVE = (
+    DataPlace(subject(_DB), Location("table", name, LocationRole.STORED)) for name in ("orders", "archive")
+)
+_DUMP = DataPlace("StatefulSet shop/s3", Location("bucket", "backups", LocationRole.STORED))
 _DENIED = "mysqldump: Got error: 1045: Access denied for user"
 _COMPLETED = CronJobRun(
     target=subject(_BACKUP),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from sim.cluster.inspection.written_files import Listing
-from sim.servers.discovered.usage import Location, Role
+from sim.servers.discovered.usage import Location, LocationRole
 from sim.verify.checks.predicted.upgrade import upgrade_results
 from sim.verify.checks.survives.data.files import judge_files
 from sim.verify.checks.survives.upgrade.judge import judge_upgrade
@@ -33,8 +33,8 @@ def test_a_database_that_the_new_pod_creates_again_is_lost() -> None:
     assert (result.status, result.severity) == ("FAIL", "warning")
     assert result.message == "It lost the database /data/shop.db when its pod was deleted."
     assert result.place.file == "web/spec/template/spec/volumes/0"
-    assert result.mend.startswith("Mount a PersistentVolumeClaim at /data. ")
-    assert all(word in result.mend for word in ("fsGroup", "Recreate"))
+    assert result.fix.startswith("Mount a PersistentVolumeClaim at /data. ")
+    assert all(word in result.fix for word in ("fsGroup", "Recreate"))
 
 
 def test_a_database_on_a_pvc_passes() -> None:
@@ -56,7 +56,9 @@ def test_a_journeys_writes_make_the_loss_critical_unless_they_are_all_found_agai
 
 def test_a_text_file_with_a_journeys_writes_is_lost_even_if_it_exists_again() -> None:
     files = {"/data/orders.jsonl": b"a\nb\n"}
-    (result,) = replaced(web(EMPTY_DIR), files, files, journey(Location("file", "/data/orders.jsonl", Role.STORED)))
+    (result,) = replaced(
+        web(EMPTY_DIR), files, files, journey(Location("file", "/data/orders.jsonl", LocationRole.STORED))
+    )
     assert result.severity == "critical"
 
 
@@ -72,7 +74,7 @@ def test_a_text_file_with_a_journeys_writes_is_lost_even_if_it_exists_again() ->
 def test_uploads_and_other_data_in_the_container_are_lost(old, new, lost) -> None:
     (result,) = replaced(web(None), old, new)
     assert result.message == f"It lost {lost} when its pod was deleted."
-    assert f"Mount a PersistentVolumeClaim at {lost.rpartition(' ')[2]}. " in result.mend
+    assert f"Mount a PersistentVolumeClaim at {lost.rpartition(' ')[2]}. " in result.fix
 
 
 def test_what_every_pod_leaves_or_generates_is_nothing() -> None:
@@ -114,7 +116,7 @@ def with_volume(path: str = "/data", name: str = "files", *, shared_with: str = 
 def test_a_data_directory_on_an_empty_dir_is_a_warning_before_any_write(manifest: Object, files: dict) -> None:
     (result,) = replaced(manifest, files, files)
     assert (result.status, result.severity, result.was_measured) == ("FAIL", "warning", False)
-    assert result.mend.startswith(f"Mount a PersistentVolumeClaim at {result.facts.data_directory}. ")
+    assert result.fix.startswith(f"Mount a PersistentVolumeClaim at {result.facts.data_directory}. ")
     assert replaced(manifest, files, files, seen(ops.JOURNEY, "Journey order", entries=[subject(manifest)])) == []
 
 
@@ -143,8 +145,8 @@ def test_a_volume_with_another_purpose_is_no_data_directory(manifest: Object, fi
 def test_several_pods_are_not_told_to_share_a_database_file() -> None:
     (database,) = replaced(web(EMPTY_DIR, replicas=2), EMPTY, EMPTY)
     (uploads,) = replaced(web(EMPTY_DIR, replicas=2), {"/data/uploads/a": b"x"}, {})
-    assert "use a database server" in database.mend
-    assert "ReadWriteMany" in uploads.mend
+    assert "use a database server" in database.fix
+    assert "ReadWriteMany" in uploads.fix
 
 
 def test_files_that_cannot_be_listed_are_not_checked() -> None:

@@ -145,7 +145,7 @@ def test_a_client_that_misses_its_tables_is_listed_under_their_loss(log, other_d
     report = report_of(predicted_loss(forgetful.servers[0], Subjects(forgetful)), result)
     key = "data-not-persistent/postgresql" if follows else "does-not-reconnect"
     assert cause_keys(report)(result) == (key, "does-not-reconnect")
-    assert ("reconnect" in result.mend) is not follows
+    assert ("reconnect" in result.fix) is not follows
 
 
 @pytest.mark.parametrize(("last_failure_s", "recovery_s"), [(28, 20.1), (7, None)])

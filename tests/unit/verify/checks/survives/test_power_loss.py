@@ -78,7 +78,7 @@ def test_the_finding_has_the_count_and_the_setting():
     assert (
         found.message == "7 of 60 acknowledged rows were lost in a power loss, with innodb_flush_log_at_trx_commit=2."
     )
-    assert (found.numbers["lost"], found.mend) == (7, "Set innodb_flush_log_at_trx_commit to 1.")
+    assert (found.numbers["lost"], found.fix) == (7, "Set innodb_flush_log_at_trx_commit to 1.")
 
 
 def test_without_evidence_nothing_passes():

@@ -62,4 +62,4 @@ def test_a_program_that_hangs_after_a_failover_is_told_of_timeouts() -> None:
     facts = {"when": "", "reconnect_fix": failover.DRILL.facts.reconnect_fix}
     (found,) = judge_reconnects([*during, replace(end, detail={**end.detail, "facts": facts})], SHOP)
     (general,) = judge_reconnects([*during, end], SHOP)
-    assert ("read timeout" in found.mend, general.mend) == (True, general.rule.mend)
+    assert ("read timeout" in found.fix, general.fix) == (True, general.rule.fix)

@@ -9,7 +9,7 @@ import pytest
 from sim.history import Observation
 from sim.result import Result, Step
 from sim.verify.checks.coverage import coverage_of
-from sim.verify.checks.judge import Evidence, judge_step
+from sim.verify.checks.judge import VerifyEvidence, judge_step
 from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.survives.same_shape import judge_with_same_shapes
 from sim.verify.checks.survives.workloads import judge_survives
@@ -59,7 +59,7 @@ def test_a_twin_of_a_server_without_evidence_is_unknown() -> None:
 def test_a_twin_gets_no_result_about_the_logins_or_the_journeys_of_the_other() -> None:
     rejected = seen(ops.LOGIN_REJECTED, DATABASE, ok=False, part=ops.SURVIVES, server=subject(TWIN), count=9)
     journey = seen(ops.JOURNEY, "Journey order", ok=False, part=ops.SURVIVES, entries=[subject(DATABASE)])
-    evidence = Evidence([*with_ledger(loses=False), stood_for(), rejected, journey], BOTH, None)
+    evidence = VerifyEvidence([*with_ledger(loses=False), stood_for(), rejected, journey], BOTH, None)
     results = judge_step(Step.SURVIVES, [Step.SURVIVES], evidence, finished=False)
     assert outcomes(results, "writes-lost") == [("PASS", "db"), ("PASS", "twin")]
     assert outcomes(results, "login-rejected") == [("error", "db")]

@@ -90,12 +90,12 @@ def test_pods_that_do_not_share_their_writes_fail() -> None:
 
 
 @pytest.mark.parametrize(
-    ("gap_s", "left", "outcome", "mend"),
+    ("gap_s", "left", "outcome", "fix"),
     [(0, 1, "PASS", ""), (0.5, 0, "warning", "PodDisruptionBudget"), (5, 1, "warning", "readiness probe")],
 )
-def test_several_pods_must_keep_answering(gap_s: float, left: int, outcome: str, mend: str) -> None:
+def test_several_pods_must_keep_answering(gap_s: float, left: int, outcome: str, fix: str) -> None:
     results = list(judge_survives(drill(WEB, gap_s=gap_s, left=left), SHOP))
-    assert (outcomes(results, "service-interrupted"), mend in results[-1].mend) == ([(outcome, "web")], True)
+    assert (outcomes(results, "service-interrupted"), fix in results[-1].fix) == ([(outcome, "web")], True)
 
 
 @pytest.mark.parametrize(("share", "left", "outcome"), [(0.9, 1, "UNKNOWN"), (0.3, 1, "warning"), (0.9, 0, "warning")])
@@ -207,14 +207,14 @@ def test_a_pod_that_does_not_return_gets_the_fix_of_its_cause(
 ) -> None:
     history = drill(WEB, gap_s=0, left=1, reason=reason, message=message, definite=True)
     (result,) = (result for result in judge_survives(history, SHOP) if result.rule.name == "does-not-recover")
-    assert (result.status, result.severity, fix in result.mend) == (Status.FAIL, severity, True)
+    assert (result.status, result.severity, fix in result.fix) == (Status.FAIL, severity, True)
 
 
 def test_overlapping_pdbs_are_named_as_what_blocks_the_drain() -> None:
     refusal = "This pod has more than one PodDisruptionBudget"
     history = _not_injected(by_budget=True, evidence=refusal)
     (result,) = judge_survives(history, SHOP)
-    assert (result.status, "only one PodDisruptionBudget" in result.mend) == (Status.FAIL, True)
+    assert (result.status, "only one PodDisruptionBudget" in result.fix) == (Status.FAIL, True)
 
 
 @pytest.mark.parametrize("left_out", [True, False])

@@ -11,7 +11,7 @@ from sim.clock import SystemClock
 from sim.errors import RigError, Unreachable
 from sim.servers.ledger_store import Fullness
 from sim.stacks.power_loss import NoDiskError
-from sim.verify.drills.drill import Attempt, Target
+from sim.verify.drills.drill import Attempt, DrillTarget
 from sim.verify.drills.faults import memory, power_loss
 from tests.unit.samples.stores_sample import on_pvc, server_of
 from tests.unit.samples.verifications.verify_live_sample import deployment
@@ -50,7 +50,7 @@ def test_only_a_host_without_loop_devices_leaves_it_out(error, left_out):
     cluster.disks_of = lambda *_: SimpleNamespace(move_onto_disks=refuse, close=lambda: closed.append(True))
     view = SimpleNamespace(ready_pods=lambda _: [], is_complete=lambda _: True)
     platform = SimpleNamespace(cluster=cluster, view=view, real_servers=lambda: [server], wait_for=lambda *_: {})
-    attempt = Attempt(platform, SimpleNamespace(clock=SystemClock()), [Target(server.workload, ())], lambda: None)
+    attempt = Attempt(platform, SimpleNamespace(clock=SystemClock()), [DrillTarget(server.workload, ())], lambda: None)
 
     power_loss.DRILL.prepare(attempt)
     hit = power_loss.DRILL.inject(attempt)[server.workload.id]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from sim.cluster.drilled import IN_NEW_NAMESPACES
-from sim.servers.discovered.usage import IdSearch, Location, Role, SearchResult
+from sim.servers.discovered.usage import IdSearch, Location, LocationRole, SearchResult
 from sim.verify.observers.storage.files import search_files
 from tests.unit.samples.pod_files_sample import EMPTY_DIR, PVC, Pods, sqlite, web
 
@@ -17,7 +17,7 @@ def search(pods: Pods, **settings) -> SearchResult:
     return search_files(pods, pods.workload, IdSearch(prefix="simq", **settings))
 
 
-def found(files: dict[str, bytes | str]) -> dict[tuple[str, Role], dict[str, int]]:
+def found(files: dict[str, bytes | str]) -> dict[tuple[str, LocationRole], dict[str, int]]:
     encoded = {path: content.encode() if isinstance(content, str) else content for path, content in files.items()}
     result = search(Pods(web(PVC), {"a": encoded}))
     assert result.is_complete
@@ -26,9 +26,9 @@ def found(files: dict[str, bytes | str]) -> dict[tuple[str, Role], dict[str, int
 
 def test_sqlite_is_counted_by_rows_although_each_has_the_id_three_times_in_the_file() -> None:
     assert found({"/data/shop.db": sqlite(orders=[A, B, B], audit_log=[A], job_queue=[B])}) == {
-        ("table orders in /data/shop.db", Role.STORED): {A: 1, B: 2},
-        ("table audit_log in /data/shop.db", Role.TRANSIENT): {A: 1},
-        ("table job_queue in /data/shop.db", Role.QUEUED): {B: 1},
+        ("table orders in /data/shop.db", LocationRole.STORED): {A: 1, B: 2},
+        ("table audit_log in /data/shop.db", LocationRole.TRANSIENT): {A: 1},
+        ("table job_queue in /data/shop.db", LocationRole.QUEUED): {B: 1},
     }
 
 
@@ -45,7 +45,7 @@ def test_sqlite_is_counted_by_rows_although_each_has_the_id_three_times_in_the_f
 )
 def test_a_location_has_a_name_that_stays(files, location, counts) -> None:
     expected = {key: count for key, count in zip((A, B), counts, strict=True) if count}
-    assert found(files) == {(location, Role.STORED): expected}
+    assert found(files) == {(location, LocationRole.STORED): expected}
 
 
 @pytest.mark.parametrize(
@@ -53,7 +53,7 @@ def test_a_location_has_a_name_that_stays(files, location, counts) -> None:
     ["/data/app.log", "/data/logs/today", "/tmp/x", "/data/sessions/x", "/app/.cache/x", "/data/uploads/tmp/x"],  # noqa: S108
 )
 def test_logs_caches_and_sessions_are_transient(path) -> None:
-    assert {role for _, role in found({path: A})} == {Role.TRANSIENT}
+    assert {role for _, role in found({path: A})} == {LocationRole.TRANSIENT}
 
 
 @pytest.mark.parametrize(("volume", "count"), [(EMPTY_DIR, 2), (PVC, 1)])
@@ -65,7 +65,7 @@ def test_pods_add_up_and_a_shared_volume_counts_once(volume, count) -> None:
 
 def test_a_location_that_is_asked_for_is_all_that_is_read_however_few_ids_are_left() -> None:
     pods = Pods(web(PVC), {"a": {"/data/orders.jsonl": A.encode(), "/data/other": B.encode()}})
-    orders = Location("file", "/data/orders.jsonl", Role.STORED)
+    orders = Location("file", "/data/orders.jsonl", LocationRole.STORED)
     assert search(pods, only=[orders]) == SearchResult({orders: {A: 1}})
     assert pods.reads == ["/data/orders.jsonl"]
 

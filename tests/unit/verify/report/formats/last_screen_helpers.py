@@ -9,7 +9,7 @@ import click
 from sim.result import Result, Step, StepRun
 from sim.verify.checks.coverage import coverage_of
 from sim.verify.events import operations as ops
-from sim.verify.report.formats.terminal import View
+from sim.verify.report.formats.terminal import TerminalView
 from sim.verify.report.model import Report
 from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, seen
 
@@ -29,7 +29,9 @@ def report_of(*results: Result, history=()) -> Report:
 
 
 def screen(report: Report) -> str:
-    text = click.unstyle(View(80, everything=False, command="sim verify k8s").text(report, Path("r/index.html")))
+    text = click.unstyle(
+        TerminalView(80, everything=False, command="sim verify k8s").text(report, Path("r/index.html"))
+    )
     assert len(text.splitlines()) <= 23
     assert max(map(len, text.splitlines())) <= 80
     return " ".join(text.split())

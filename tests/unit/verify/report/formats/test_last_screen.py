@@ -28,7 +28,7 @@ from sim.verify.report.formats.causes_text import News
 from sim.verify.report.formats.document import render_json
 from sim.verify.report.formats.markdown import render_markdown
 from sim.verify.report.formats.page import render_page
-from sim.verify.report.formats.terminal import View
+from sim.verify.report.formats.terminal import TerminalView
 from sim.verify.report.model import Against, Report
 from sim.verify.report.summary import step_lines, verdict_sentence
 from tests.unit.samples.verifications.verify_live_sample import seen
@@ -54,7 +54,7 @@ def unchanged(report: Report) -> Report:
 
 
 def formats(report: Report) -> list[str]:
-    everything = click.unstyle(View(200, everything=True).text(report, Path("r/index.html")))
+    everything = click.unstyle(TerminalView(200, everything=True).text(report, Path("r/index.html")))
     return [screen(report), everything, render_markdown(report), html.unescape(render_page(report))]
 
 
@@ -135,7 +135,7 @@ TWO_CRASHES = report_of(
 def test_two_applications_that_crash_have_their_own_evidence_and_fix() -> None:
     for text in formats(TWO_CRASHES):
         assert all(words in text for words in ("KeyError: PORT", "no licence", "2 errors"))
-        assert text.count(NOT_STARTED.mend) == 2
+        assert text.count(NOT_STARTED.fix) == 2
 
 
 @pytest.mark.parametrize(("log", "causes"), [(("KeyError: PORT",), 1), ((), 2)])

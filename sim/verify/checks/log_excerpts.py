@@ -43,7 +43,7 @@ def misses_data(log: str) -> bool:
     return bool(_MISSING_DATA.search(log))
 
 
-def telling_lines(log: str, most: int = 4) -> list[str]:
+def significant_lines(log: str, most: int = 4) -> list[str]:
     """Returns the end of the log without stack frames, led by its last error if that is further up.
 
     A program that goes on running buries its exception under the frames, and then under its access log.

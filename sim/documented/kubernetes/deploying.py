@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from sim.cluster.applying import Applier, in_order
 from sim.cluster.inspection.parts import with_installed
-from sim.cluster.manifests import Manifests
+from sim.cluster.manifests import ManifestsToApply
 from sim.cluster.operators import certificates
 from sim.cluster.operators.kinds import CERTIFICATES
 from sim.cluster.operators.objects import secret_values
@@ -38,7 +38,7 @@ _RECORDING_DEADLINE_S = 60.0
 _SHOWN_REFUSALS = 10
 
 
-def raise_platform(
+def deploy_platform(
     client: docker.DockerClient,
     running: RunningCluster,
     plan: Plan,
@@ -87,7 +87,7 @@ def raise_platform(
     return stack
 
 
-def platform_manifests(access: ClusterAccess, plan: Plan) -> Manifests:
+def platform_manifests(access: ClusterAccess, plan: Plan) -> ManifestsToApply:
     """What is applied for the plan."""
     manifests = access.manifests(access.overlay(plan.environment))
     objects = planned_objects(manifests.objects, plan, complete_plan(access.document, plan.environment))
@@ -126,7 +126,7 @@ def _access(running: RunningCluster, images: Mapping[str, str]) -> ClusterAccess
     return ClusterAccess(running, TopologyFile(text, parse_topology(text, "the cluster's topology")), images)
 
 
-def _apply(running: RunningCluster, manifests: Manifests) -> None:
+def _apply(running: RunningCluster, manifests: ManifestsToApply) -> None:
     applier = Applier(running.api, "sim")
     refusals = []
     for wanted in in_order(manifests.objects):

@@ -14,13 +14,13 @@ from sim.support.object_id import ObjectId
 from sim.verify.checks.contention import shortage_behind
 from sim.verify.checks.unconfirmed import Unconfirmed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.drills.drill import Target
+from sim.verify.drills.drill import DrillTarget
 from sim.verify.drills.runner import DrillRunner, UnsteadyError
-from sim.verify.drills.schedule import Losses, Schedule, Turn
+from sim.verify.drills.schedule import Losses, Schedule, ScheduledTurn
 from sim.verify.events.drills import DroppedOut, Healing
-from sim.verify.events.event import FIRST_COPY, lane_of
+from sim.verify.events.event import FIRST_COPY, track_of
 from sim.verify.observers.attempts import DrillAttempts
-from sim.verify.report.time_spent import Phase
+from sim.verify.report.time_spent import RunPhase
 
 _POLL_S = 0.1
 _BEFORE_NEXT = "before the next drill"
@@ -38,7 +38,7 @@ class Trust:
 
 
 @dataclass(slots=True, kw_only=True)
-class Lane:
+class Track:
     """Takes the turns of one drill group on one copy. ``unconfirmed`` judges the group's turns on all copies."""
 
     runner: DrillRunner
@@ -76,7 +76,7 @@ class Lane:
         while math.isinf(self.trust.until_s) and self._has_turns():
             self._repair()
             is_whole = len(runner.running) == workloads and not runner.clients.why_unsteady()
-            if not (is_whole or runner.restoration) or (turn := self.schedule.take(self._recorder.lane)) is None:
+            if not (is_whole or runner.restoration) or (turn := self.schedule.take(self._recorder.track)) is None:
                 return
             self._run_beside_others(turn)
 
@@ -86,14 +86,14 @@ class Lane:
         while schedule.further_copies or (schedule.may_get_copies and not self._late):
             if not self._late and self._has_turns():
                 self._repair()
-            if not self._late and (turn := schedule.take(self._recorder.lane)):
+            if not self._late and (turn := schedule.take(self._recorder.track)):
                 self._run_beside_others(turn)
             else:
-                platform.stopwatch.begin(Phase.QUEUED, "the other copies")
+                platform.stopwatch.begin(RunPhase.QUEUED, "the other copies")
                 self._recorder.clock.sleep_s(_POLL_S)
 
     def _has_turns(self) -> bool:
-        return any(turn.may_run_in(self._recorder.lane) for turn in self.schedule.waiting())
+        return any(turn.may_run_in(self._recorder.track) for turn in self.schedule.waiting())
 
     def _repair(self, why: str = "") -> None:
         """Restores a damaged copy. If that fails, a further one is given up, and the first goes on as it is."""
@@ -113,7 +113,7 @@ class Lane:
         else:
             self.runner.platform.note(f"the workloads were installed anew, since {why}")
 
-    def _drill(self, turn: Turn, targets: Sequence[Target], part: str) -> None:
+    def _drill(self, turn: ScheduledTurn, targets: Sequence[DrillTarget], part: str) -> None:
         """Without a steady state, it restores the copy and begins again."""
         began_s = self._recorder.clock.now_s()
         try:
@@ -123,7 +123,7 @@ class Lane:
             self._repair(error.what)
             self.runner.drill(turn.drill, self.runner.running_targets(targets), part)
 
-    def _run_beside_others(self, turn: Turn) -> None:
+    def _run_beside_others(self, turn: ScheduledTurn) -> None:
         """Makes one attempt: a second would meet the same contention."""
         running_before = list(self.runner.running)
         began_s = self._recorder.elapsed_s()
@@ -150,19 +150,19 @@ class Lane:
         else:
             self.schedule.skip(turn)
 
-    def _dropped_out(self, turn: Turn, down: Iterable[Workload]) -> set[ObjectId]:
+    def _dropped_out(self, turn: ScheduledTurn, down: Iterable[Workload]) -> set[ObjectId]:
         """Those that no later turn waits for again. One that has only suffered with them is drilled once restored."""
         hit = {target.workload.id for target in turn.targets}
         return {workload.id for workload in down if workload.id in hit or not self.runner.restoration}
 
-    def _drill_and_settle(self, turn: Turn, targets: Sequence[Target], part: str) -> None:
+    def _drill_and_settle(self, turn: ScheduledTurn, targets: Sequence[DrillTarget], part: str) -> None:
         self._drill(turn, targets, part)
         self.runner.wait_until_ready(_BEFORE_NEXT)
         self.trust.require_intact()
 
     def _may_only_be_late(self, began_s: float) -> bool:
-        lane = self._recorder.lane
-        of_turn = [seen for seen in self._recorder.history if seen.t_s >= began_s and lane_of(seen) == lane]
+        track = self._recorder.track
+        of_turn = [seen for seen in self._recorder.history if seen.t_s >= began_s and track_of(seen) == track]
         causes = [healing.cause for healing in Healing.all_in(of_turn) if healing.cause]
         causes += [dropout.cause for dropout in DroppedOut.all_in(of_turn)]
         return any(map(shortage_behind, causes))
@@ -172,7 +172,7 @@ class Lane:
         platform = self.runner.platform
         turns = {turn.number: turn for turn in self.schedule.done if turn.drill_group == self._recorder.drill_group}
         while True:
-            platform.stopwatch.begin(Phase.CHECKING, "the drills' results")
+            platform.stopwatch.begin(RunPhase.CHECKING, "the drills' results")
             doubt = _next_to_repeat([doubt for doubt in self.unconfirmed() if doubt.attempt.turn in turns])
             if doubt is None:
                 return
@@ -195,7 +195,7 @@ class Lane:
     def _work_alone(self) -> None:
         """The history numbers the turns as they were planned. The progress counts those that run, so it has no gaps."""
         schedule = self.schedule
-        while turn := schedule.take(self._recorder.lane):
+        while turn := schedule.take(self._recorder.track):
             targets = self._wanted_targets(turn, repairs=True)
             if not targets:
                 schedule.skip(turn)
@@ -209,12 +209,12 @@ class Lane:
         if self.is_needed_afterwards:
             self._repair()
 
-    def _drill_alone(self, turn: Turn, targets: Sequence[Target], part: str) -> None:
+    def _drill_alone(self, turn: ScheduledTurn, targets: Sequence[DrillTarget], part: str) -> None:
         self._drill(turn, targets, part)
         down = [target.workload for target in targets if target.workload not in self.runner.running]
         self.schedule.losses[turn] = Losses(dropped_out=self._dropped_out(turn, down))
 
-    def _wanted_targets(self, turn: Turn, *, repairs: bool = False) -> list[Target]:
+    def _wanted_targets(self, turn: ScheduledTurn, *, repairs: bool = False) -> list[DrillTarget]:
         self.runner.wait_until_ready(_BEFORE_NEXT)
         losses = self.schedule.losses_before(turn)
         targets = [target for target in turn.targets if target.workload.id not in losses.dropped_out]
@@ -222,10 +222,10 @@ class Lane:
             self._repair()
         return self.runner.still_wanted(turn.drill, targets, lost_elsewhere=losses.lost_with_its_pod)
 
-    def _has_targets(self, turn: Turn, count: int) -> bool:
+    def _has_targets(self, turn: ScheduledTurn, count: int) -> bool:
         return len(self._wanted_targets(turn, repairs=True)) == count
 
-    def _finish(self, turn: Turn) -> None:
+    def _finish(self, turn: ScheduledTurn) -> None:
         self.schedule.done.append(turn)
         self.after_turn()
 

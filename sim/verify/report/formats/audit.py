@@ -46,7 +46,7 @@ def _undecided(audit: Audit) -> Iterator[str]:
 def _in_one_line(result: Result) -> str:
     """A result that is no finding may lack a place and a subject."""
     line = ": ".join(filter(None, (str(result.place), result.subject, result.message)))
-    return f"{line.removesuffix('.')}. Try: {result.mend}" if result.mend else line
+    return f"{line.removesuffix('.')}. Try: {result.fix}" if result.fix else line
 
 
 def _not_checked(audit: Audit) -> Iterator[str]:
@@ -74,7 +74,7 @@ def _summary(audit: Audit) -> str:
 
 def _message(finding: Result) -> str:
     """With the next step, where that is not its rule's."""
-    return finding.message if finding.mend == finding.rule.mend else f"{finding.message}. Try: {finding.mend}"
+    return finding.message if finding.fix == finding.rule.fix else f"{finding.message}. Try: {finding.fix}"
 
 
 def _gaps(audit: Audit) -> Iterator[str]:
