@@ -21,7 +21,7 @@ from sim.stacks.reset_report import Reset
 from sim.stacks.rows import PROBED_AT_ONCE, server_row
 from sim.stacks.saved.state import Span, StackState
 from sim.stacks.server_rows import ServerRow, StartupSpan
-from sim.stacks.stack_containers import StackContainers
+from sim.stacks.stack_engine import StackEngine
 from sim.support.waiting import wait_until
 from sim.topology.plan.model import Plan, ServerSpec
 
@@ -31,7 +31,7 @@ class LiveStack(ABC):
     """A running stack: its plan, and the engine that runs its pods."""
 
     saved: StackState
-    engine: StackContainers
+    engine: StackEngine
     clock: Clock = field(default_factory=SystemClock)
     keep: bool = False
     is_documented: ClassVar[bool]

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from abc import abstractmethod
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -16,16 +15,12 @@ from sim.engine.connection import engine_message
 from sim.engine.container.container_limits import change_limits, usage
 from sim.engine.container.container_view import ContainerView
 from sim.engine.container.state import Usage
-from sim.engine.host import load as host_load
-from sim.engine.host_facts import HostLoad
 from sim.engine.host_helper import ask_host
 from sim.engine.on_host import cgroups
 from sim.errors import RigError, Unreachable
 from sim.servers.endpoint import Endpoint
 from sim.stacks.inventory import published_ports, server_states
-from sim.stacks.saved import active_faults
 from sim.stacks.termination import terminate
-from sim.stacks.undo import ActiveFault
 from sim.topology.plan.model import LOOPBACK, Plan
 
 _FREEZES = 3
@@ -43,8 +38,6 @@ class PodSettings:
 
 
 class StackContainers(ContainerView):
-    """What commands and undo steps can do on every stack. Each ``server`` is a name from its plan."""
-
     def __init__(self, client: docker.DockerClient, plan: Plan, settings: PodSettings) -> None:
         self._client = client
         self._plan = plan
@@ -154,28 +147,3 @@ class StackContainers(ContainerView):
             self._processes[server] = known = str(container.id), int(container.attrs["State"]["Pid"])
             found = ask_host(self._client, cgroups.usage, *known, "")
         return Usage(*found) if found else usage(self._client, known[0], server)
-
-    def host(self) -> HostLoad | None:
-        return host_load(self._client)
-
-    def record_fault(self, fault: ActiveFault) -> None:
-        active_faults.record(self.stack_id, fault)
-
-    def clear_fault(self, fault: ActiveFault) -> None:
-        active_faults.clear(self.stack_id, fault)
-
-    def release(self) -> None:
-        """Ends what this process has started in the stack's pods."""
-
-    @abstractmethod
-    def ready(self, server: str) -> bool: ...
-    @abstractmethod
-    def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]: ...
-    @abstractmethod
-    def remove(self, server: str) -> None: ...
-    @abstractmethod
-    def renew(self, server: str) -> None: ...
-    @abstractmethod
-    def replace(self, server: str, image: str) -> None: ...
-    @abstractmethod
-    def restore_access(self, server: str, arguments: Sequence[str]) -> None: ...

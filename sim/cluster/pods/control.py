@@ -18,7 +18,8 @@ from sim.engine.container.state import ServerState, Usage
 from sim.engine.host_channels import Channel, open_socket
 from sim.errors import RigError, SimError, Unreachable
 from sim.servers.endpoint import Endpoint
-from sim.stacks.stack_containers import PodSettings, StackContainers
+from sim.stacks.stack_containers import PodSettings
+from sim.stacks.stack_engine import StackEngine
 from sim.stacks.termination import LONGEST_WAIT_S
 from sim.support.waiting import poll, wait_until
 from sim.topology.plan.model import Plan
@@ -31,7 +32,7 @@ _ENDING_SIGNALS = frozenset({"SIGKILL", "SIGTERM"})
 _EXIT_OF_SIGKILL = 137
 
 
-class ClusterControl(PodView, StackContainers):
+class ClusterControl(PodView, StackEngine):
     """A kubelet restarts a container that has ended, so after ``kill`` and ``stop`` its node waits for ``start``."""
 
     def __init__(

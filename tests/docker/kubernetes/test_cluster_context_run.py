@@ -92,11 +92,11 @@ class _Team:
 
     def owed(self) -> list[str]:
         found = self.kube("-n", _SHOP, "get", "lease", lease.NAME, "--ignore-not-found", "-o", "json")
-        return [each["what"] for each in lease.owed_in(lease.duties_of(json.loads(found or "{}")))]
+        return [each["what"] for each in lease.leftovers_in(lease.duties_of(json.loads(found or "{}")))]
 
     def wait_until_it_owes(self, words: str, process: subprocess.Popen[str]) -> None:
         def is_there() -> bool:
-            return process.poll() is not None or any(words in each for each in self.owed())
+            return process.poll() is not None or any(words in each for each in self.leftovers())
 
         assert poll(is_there, SystemClock(), deadline_s=_TIMEOUT_S, poll_s=1.0)
         assert process.poll() is None, process.communicate()[0]

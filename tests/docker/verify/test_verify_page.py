@@ -68,7 +68,7 @@ def test_the_page_fits_and_no_box_of_the_map_is_small_or_covered(served: _Served
     for one in boxes:
         in_column = (each for each in boxes if each["left"] < one["right"] and one["left"] < each["right"])
         assert sum(each["top"] < one["bottom"] and one["top"] < each["bottom"] for each in in_column) == 1
-    assert browser.value("document.querySelector('.tracks svg').getBoundingClientRect().width") >= 280
+    assert browser.value("document.querySelector('.strips svg').getBoundingClientRect().width") >= 280
 
 
 @pytest.mark.parametrize("scheme", ["light", "dark"])

@@ -67,7 +67,6 @@ from tests.unit.samples.program import Program
         ("run", "--jobs", "0", "conformance"),
         ("run", "--jobs", "2", "--reuse", "conformance"),
         ("run", "--jobs", "2", "--keep", "on-failure", "failover", "throughput"),
-        ("run", "--jobs", "2", "--keep", "always", "--runtime", "fake", "conformance"),
         ("run", "--seed", "-1"),
         ("run", "--minutes", "0", "failover/game-day"),
         ("run", "--minutes", "2", "failover/broker-leader"),

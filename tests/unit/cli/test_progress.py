@@ -126,7 +126,7 @@ def test_each_option_is_in_one_group_and_the_brief_help_has_ten(name: str) -> No
     assert sum(line.startswith("  -") for line in brief.output.splitlines()) == 10
 
 
-def test_commands_that_write_the_manual_are_hidden_and_work(tmp_path: Path) -> None:
-    assert "audit-rules" not in CliRunner().invoke(cli, ["render", "--help"]).output
-    assert CliRunner().invoke(cli, ["render", "audit-rules", str(tmp_path)]).exit_code == 0
-    assert (tmp_path / "audit-rules.md").is_file()
+def test_render_fields_writes_the_schemas_for_an_editor(tmp_path: Path) -> None:
+    assert CliRunner().invoke(cli, ["render", "fields", str(tmp_path)]).exit_code == 0
+    assert len(list(tmp_path.iterdir())) == 3
+    assert (tmp_path / "sim-toml.schema.json").is_file()

@@ -8,7 +8,7 @@ import pytest
 from sim.scenarios.alerts.checks.at_once import judge_each, short_of_memory
 from sim.scenarios.alerts.checks.calm import judge_calm
 
-from sim.checks.operations import ACTIVE_ALERTS, ALERT, FAULT, MEMORY, TOLD
+from sim.checks.operations import ACTIVE_ALERTS, ALERT, FAULT, MEMORY, NOTIFICATION
 from sim.documented.checks.alerted import judge_alerted
 from sim.history import Observation
 from sim.verdict import Status
@@ -39,7 +39,8 @@ def _history(*, backlog: str = "firing", used_bytes: int = 90) -> list[Observati
             ]
         channels = ["email"] if number else ["webhook"]
         observations += [
-            seen(339, TOLD, "sink", alert=alert, status=status, channels=channels) for status in ("firing", "resolved")
+            seen(339, NOTIFICATION, "sink", alert=alert, status=status, channels=channels)
+            for status in ("firing", "resolved")
         ]
     return observations
 

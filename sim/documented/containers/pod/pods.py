@@ -43,7 +43,8 @@ from sim.stacks.control import ContainerManifest
 from sim.stacks.inventory import refuse_stopped
 from sim.stacks.network.pod_network import EnginePodNetwork
 from sim.stacks.saved.state import resume_marker
-from sim.stacks.stack_containers import PodSettings, StackContainers
+from sim.stacks.stack_containers import PodSettings
+from sim.stacks.stack_engine import StackEngine
 from sim.stacks.termination import terminate
 from sim.support.waiting import poll
 from sim.topology.plan.model import Plan, ServerSpec
@@ -51,7 +52,7 @@ from sim.topology.plan.model import Plan, ServerSpec
 _STARTED_S = 60.0
 
 
-class PodEngine(StackContainers):
+class PodEngine(StackEngine):
     """Creates, replaces and removes the pods of one stack. Every ``server`` argument is a server name from the plan."""
 
     def __init__(self, client: docker.DockerClient, plan: Plan, settings: PodSettings) -> None:

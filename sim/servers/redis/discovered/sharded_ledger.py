@@ -30,7 +30,7 @@ class _Node:
 
 
 class ShardedLedger:
-    """Implements :class:`sim.servers.redis.LedgerStore`. It writes to the shard of the pod that its login leads to.
+    """Implements :class:`sim.servers.redis.ledger_store`. It writes to the shard of the pod that its login leads to.
 
     It reads and clears on every primary, with one key in each command, so it also finds the keys of another run.
     """

@@ -102,7 +102,7 @@ def test_only_the_gated_client_has_the_means_to_reach_an_api_server() -> None:
     )
     files = (each for top in ("sim", "scenarios") for each in (Path(sim.__file__).parents[1] / top).rglob("*.py"))
     having = {f"{each.parent.name}/{each.name}" for each in files if means.search(each.read_text())}
-    assert having == {"kubernetes/api.py", "kubernetes/login.py", "kubernetes/streams.py"}
+    assert having == {"cluster/api.py", "cluster/login.py", "cluster/streams.py"}
 
 
 def test_changes_need_a_disposable_namespace_and_never_reach_beyond_it(server: ApiServer) -> None:
@@ -201,13 +201,13 @@ class _Leases:
             work(gate, hold)
 
     def owed(self) -> list[str]:
-        return [each["what"] for each in lease.owed_in(lease.duties_of(self.lease))]
+        return [each["what"] for each in lease.leftovers_in(lease.duties_of(self.lease))]
 
 
 def test_an_undo_that_a_run_may_not_apply_stays_in_the_lease_for_one_that_may(server: ApiServer) -> None:
     leases = _Leases(server, undo=[asdict(_UNCORDON)], delete=[_GUARDS_ROLE, "/api/v1/namespaces/bank"])
     leases.run(replace(_CONSENT, nodes=()))
-    assert leases.owed() == ["drill-1 is uncordoned"]
+    assert leases.leftovers() == ["drill-1 is uncordoned"]
     assert "NOT UNDONE: see that drill-1 is uncordoned. This run may not change it." in leases.said
     assert [each.path for each in server.requests if "leases" not in each.path] == [_GUARDS_ROLE]
 
@@ -230,7 +230,7 @@ def test_a_fault_is_undone_after_a_stop_or_else_printed_and_left_to_the_guard(se
     else:
         with pytest.raises(RigError, match="guard takes over"):
             leases.run(_CONSENT, work)
-        assert leases.owed() == ["drill-1 is uncordoned"]
+        assert leases.leftovers() == ["drill-1 is uncordoned"]
         assert leases.said[0].startswith("NOT UNDONE: see that drill-1 is uncordoned")
 
 
@@ -280,14 +280,14 @@ def test_a_scenarios_undo_runs_after_a_stop_or_else_is_printed_and_kept(server: 
     def work(gate: Gate, hold: lease.Hold) -> None:
         cache.gate = gate if answers else None
         with ContextSafeguard(gate, hold, {}).undoing(what, partial(cache.delete_user, "it")):
-            assert leases.owed() == [what]
+            assert leases.leftovers() == [what]
             gate.stop("the test says so")
             gate.raise_if_stopped()
 
     with pytest.raises(Stopped if answers else Unreachable):
         leases.run(_DISPOSABLE, work)
     printed = [] if answers else [f"NOT UNDONE: see that {what}. redis did not answer."]
-    assert (cache.calls, leases.owed(), leases.said[:1]) == ([("it",)] * answers, [what] * (not answers), printed)
+    assert (cache.calls, leases.leftovers(), leases.said[:1]) == ([("it",)] * answers, [what] * (not answers), printed)
 
 
 def test_an_undo_is_repeated_when_its_connection_was_dropped(server: ApiServer) -> None:
@@ -324,17 +324,23 @@ def test_the_next_run_removes_test_data_but_changes_accounts_only_where_they_are
         ContextSafeguard(gate, hold, secrets).heal(servers, leases.said.append)
 
     leases.run(_CONSENT, heal)
-    assert (cache.calls, leases.owed()) == ([("sim-canary-0123456789",)], list(undos)[1:])
+    assert (cache.calls, leases.leftovers()) == ([("sim-canary-0123456789",)], list(undos)[1:])
     assert any("a password" in line and "--disposable shop" in line for line in leases.said)
     leases.run(_DISPOSABLE, heal)
-    assert (cache.calls[1:], leases.owed()) == ([("default", "reset", digest), ("sim-accounting",)], ["a function"])
+    assert (cache.calls[1:], leases.leftovers()) == (
+        [("default", "reset", digest), ("sim-accounting",)],
+        ["a function"],
+    )
 
 
 def test_an_undo_in_a_lease_cannot_do_more_than_a_drill(server: ApiServer) -> None:
     patch = [{"op": "replace", "path": "/spec/replicas", "value": 0}]
     leases = _Leases(server, undo=[asdict(Undo("web is scaled", DEPLOYMENTS.path("shop", "web"), patch))])
     leases.run(_CONSENT)
-    assert (leases.owed(), [each for each in server.requests if "leases" not in each.path]) == (["web is scaled"], [])
+    assert (leases.leftovers(), [each for each in server.requests if "leases" not in each.path]) == (
+        ["web is scaled"],
+        [],
+    )
 
 
 @pytest.mark.parametrize(

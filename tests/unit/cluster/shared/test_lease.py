@@ -103,7 +103,7 @@ def test_fault_is_in_the_lease_while_it_lasts_and_none_begins_after_a_stop(
     cluster: StoredCluster, said: list[str]
 ) -> None:
     def stored_undos() -> list[Object]:
-        return lease.owed_in(lease.duties_of(cluster.objects[_LEASE]))
+        return lease.leftovers_in(lease.duties_of(cluster.objects[_LEASE]))
 
     with _running(cluster, said) as shared:
         shared.remember(_SCALE_UP)
@@ -162,7 +162,7 @@ def test_dead_runs_fault_on_a_workload_that_is_gone_is_forgotten(cluster: Stored
     _lease_of_another(cluster, undo=[asdict(_SCALE_UP)])
     del cluster.objects[_SCALE_UP.path]
     with _running(cluster, said, replace(_CONSENT, disposable=frozenset({"shop"}))) as shared:
-        assert shared.hold.owed() == []
+        assert shared.hold.leftovers() == []
     assert not [line for line in said if "web" in line]
 
 
@@ -245,4 +245,4 @@ def test_change_is_not_made_unless_its_undo_is_in_the_lease(cluster: StoredClust
     cluster.reject("PATCH", _LEASE, 403)
     with pytest.raises(Refused), safeguard.undoing("the queue is deleted", undo):
         pytest.fail("The change was made.")
-    assert (undo.call_count, hold.owed()) == (1, [])
+    assert (undo.call_count, hold.leftovers()) == (1, [])

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from sim.checks.findings import Findings
-from sim.checks.operations import ALERT, ANSWER, INTENT, NOTIFIED, TOLD
+from sim.checks.operations import ALERT, ANSWER, INTENT, NOTIFICATION, NOTIFIED
 from sim.documented.checks.alerted import AFTER, DURING, judge_alerted, slow_answers
 from sim.history import Observation, Outcome
 from sim.verdict import Status
@@ -28,7 +28,10 @@ def _history() -> list[Observation]:
         ),
         seen(2, "fault", _DATABASE, name="kill -9", phase="inject", evidence="container exited"),
         seen(80, "fault", _DATABASE, name="kill -9", phase="heal", evidence="serving"),
-        *(seen(80, TOLD, "sink", status=status, channels=["email", "slack"]) for status in ("firing", "resolved")),
+        *(
+            seen(80, NOTIFICATION, "sink", status=status, channels=["email", "slack"])
+            for status in ("firing", "resolved")
+        ),
     ]
 
 
@@ -57,8 +60,8 @@ def test_alert_that_fired_notified_and_cleared_passes() -> None:
     [
         (_history_with(ALERT, where={"phase": "during", "target": "prometheus-1"}, state="pending"), "prometheus-1"),
         (_history_with(ALERT, where={"phase": "after"}, state="firing"), "was firing"),
-        (_history_with(TOLD, where={"status": "firing"}, channels=["email"]), "slack got no notification"),
-        (_history_with(TOLD, where={"status": "resolved"}, channels=[]), "email, slack got no notification"),
+        (_history_with(NOTIFICATION, where={"status": "firing"}, channels=["email"]), "slack got no notification"),
+        (_history_with(NOTIFICATION, where={"status": "resolved"}, channels=[]), "email, slack got no notification"),
     ],
 )
 def test_alert_that_did_not_fire_notify_or_clear_fails(history: list[Observation], message: str) -> None:
@@ -73,11 +76,11 @@ def test_alert_that_did_not_fire_notify_or_clear_fails(history: list[Observation
         [],
         without(_history(), "fault"),
         without(_history(), ALERT),
-        without(_history(), TOLD),
+        without(_history(), NOTIFICATION),
         without(_history(), ALERT, phase="during"),
         _history_with(ALERT, where={"phase": "before"}, state="firing"),
         _history_with(ALERT, Outcome.INDETERMINATE, where={"phase": "during"}),
-        _history_with(TOLD, Outcome.INDETERMINATE, where={"status": "firing"}),
+        _history_with(NOTIFICATION, Outcome.INDETERMINATE, where={"status": "firing"}),
     ],
 )
 def test_missing_evidence_or_alert_firing_before_the_fault_is_unknown(history: list[Observation]) -> None:
@@ -86,7 +89,9 @@ def test_missing_evidence_or_alert_firing_before_the_fault_is_unknown(history: l
 
 def test_alert_that_fired_before_owes_no_second_notification() -> None:
     history = [
-        replace(o, detail={**o.detail, "channels": []}) if o.op == TOLD and o.detail["status"] == "firing" else o
+        replace(o, detail={**o.detail, "channels": []})
+        if o.op == NOTIFICATION and o.detail["status"] == "firing"
+        else o
         for o in _history_with(ALERT, where={"phase": "before"}, state="firing")
     ]
     verdict = judge_alerted(_ALERT)(evidence(history))
@@ -121,7 +126,7 @@ def test_alert_need_not_clear_if_the_scenario_does_not_wait_for_it() -> None:
     unfinished = [o for o in _history() if o.detail.get("phase") != "after" and o.detail.get("status") != "resolved"]
     assert judge(evidence(unfinished)).status is Status.PASS
     assert judge_alerted(_ALERT)(evidence(unfinished)).status is Status.UNKNOWN
-    assert judge(evidence(without(unfinished, TOLD))).status is Status.UNKNOWN
+    assert judge(evidence(without(unfinished, NOTIFICATION))).status is Status.UNKNOWN
 
 
 @pytest.mark.parametrize(

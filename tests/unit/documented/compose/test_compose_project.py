@@ -136,7 +136,7 @@ def test_faults_and_network_probes_on_a_compose_project_raise_rig_error(started:
     for act in (control.kill, control.stop, control.replace, control.record_fault, control.in_network):
         with pytest.raises(RigError, match="not stopped, changed or replaced"):
             act("redis")
-    for look in (control.network, control.bare_network, control.room):
+    for look in (control.network, control.bare_network):
         with pytest.raises(RigError, match="enforces no network policies"):
             look(())
 

@@ -108,12 +108,8 @@ def test_engine_that_stops_answering_is_a_fault_of_the_rig() -> None:
 
 
 def test_status_imports_nothing_that_starts_pods_or_runs_scenarios() -> None:
-    modules = ", ".join(
-        (
-            "sim.cli.stack.status",
-            *(f"sim.documented.containers.{name}" for name in ("probed_rows", "saved.active_faults", "data.freshness")),
-        )
-    )
+    saved = "sim.stacks.saved.active_faults, sim.stacks.saved.freshness"
+    modules = f"sim.cli.stack.status, sim.documented.containers.probed_rows, {saved}"
     code = f"import sys, {modules}; print(*sys.modules)"
     loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()
     assert not {"testcontainers", "sim.documented.containers.stack", "sim.scenario", "sim.topology.load"} & set(loaded)

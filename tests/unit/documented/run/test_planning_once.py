@@ -57,7 +57,7 @@ def test_run_in_containers_is_planned_once_without_images_and_once_on_its_subnet
     monkeypatch.setattr("sim.stacks.owning.start_watchdog", lambda _: nullcontext(Mock()))
     monkeypatch.setattr(lifecycle, "PodEngine", Mock())
     monkeypatch.setattr(lifecycle, "sweep", Mock())
-    monkeypatch.setattr("sim.documented.containers.stack.describe", Mock())
+    monkeypatch.setattr("sim.stacks.live_stack.describe", Mock())
     monkeypatch.setattr(lifecycle, "Starter", Mock(side_effect=_StartedError))
     with pytest.raises(_StartedError):
         _run("docker", tmp_path)

@@ -114,7 +114,7 @@ def test_in_memory_stack_is_marked_fake_in_its_images_addresses_and_id() -> None
     assert all(image.digest.startswith("fake:") and image.reference.startswith("fake:") for image in images)
     assert stack.id == "fake"
     assert all(row.ports == {} and row.address.startswith("192.0.2.") for row in stack.rows())
-    assert "fake" in stack.machine().engine
+    assert stack.machine().engine == "none"
 
 
 def test_same_seed_gives_the_same_secrets() -> None:

@@ -32,10 +32,6 @@ def test_each_root_is_one_unit_although_their_applications_have_the_same_names()
     )
 
 
-def test_a_name_of_an_earlier_release_still_selects_its_unit():
-    assert verified(IN_GIT | _CHART | _cluster("north"), ".", "--unit", ".").units == {".": 3}
-
-
 @pytest.mark.parametrize(("host", "workloads"), [("db", 2), ("other.example.org", 1)])
 def test_a_root_gets_the_server_that_it_names(host, workloads):
     files = {

@@ -38,7 +38,7 @@ def _defined() -> Iterator[tuple[str, str]]:
         if "Rule(" not in source or "Severity" not in source:
             continue
         for call in (each for each in ast.walk(ast.parse(source)) if isinstance(each, ast.Call)):
-            if re.fullmatch(r"(\w+\.)?Rule|_rule", ast.unparse(call.func)):
+            if re.fullmatch(r"(\w+\.)?(Audit)?Rule|_rule", ast.unparse(call.func)):
                 name = call.args[0]
                 parts = name.values if isinstance(name, ast.JoinedStr) else [name]
                 pattern = "".join(str(each.value) if isinstance(each, ast.Constant) else ".+" for each in parts)

@@ -92,7 +92,7 @@ def tried(sample: Sample, *, spared: bool = False) -> Deployed:
     return platform
 
 
-def test_the_primary_is_followed_into_a_second_workload(pair: Pair) -> None:
+def test_the_primary_is_follleftovers_into_a_second_workload(pair: Pair) -> None:
     platform = tried(Sample())
     main = platform.inventory.servers[0]
     assert [each.pod for each in backends_of(platform, main)] == ["main-0"]

@@ -31,9 +31,9 @@ def section(report: Report, name: str) -> str:
     return render_page(report).partition(f'<section id="{name}">')[2].partition("</section>")[0]
 
 
-def tracks(report: Report) -> dict[tuple[str, str], str]:
+def strips(report: Report) -> dict[tuple[str, str], str]:
     drills = Figures(report).drills()
-    return {(each.name, one.name): ", ".join(text for _, text in one.words) for each in drills for one in each.tracks}
+    return {(each.name, one.name): ", ".join(text for _, text in one.words) for each in drills for one in each.strips}
 
 
 def test_causes_come_first_each_with_its_own_fixes() -> None:
@@ -120,12 +120,12 @@ def test_a_large_matrix_merges_equal_workloads_and_keeps_the_odd_one() -> None:
 
 def test_a_timeline_has_the_fault_failures_restarts_lost_writes_and_the_recovery() -> None:
     assert WHOLE.measured is not None
-    database, client = (each.tracks[0] for each in WHOLE.measured.timelines)
+    database, client = (each.strips[0] for each in WHOLE.measured.timelines)
     assert database.writes is not None
     assert (database.fault_s, database.writes.lost_s) == ((5, 12), (0.5, 1.5, 2.5, 3.5, 4.5))
     assert (client.failed, client.restarts_s, client.recovered_s) == (7, (9,), 12.5)
-    assert tracks(WHOLE)["outage", "api0"] == "7 of 20 requests failed, 1 restart"
-    drawn = section(WHOLE, "drills").partition('<ul class="tracks">')[2]
+    assert strips(WHOLE)["outage", "api0"] == "7 of 20 requests failed, 1 restart"
+    drawn = section(WHOLE, "drills").partition('<ul class="strips">')[2]
     assert all(f'class="{each}"' in drawn for each in ("fault-band", "op failed", "restart", "lost", "recovered"))
 
 
@@ -134,13 +134,13 @@ def test_a_timeline_has_the_fault_failures_restarts_lost_writes_and_the_recovery
     [(True, True, ["5 of 13 writes lost"]), (False, True, ["none of 13 writes lost"]), (True, False, [])],
 )
 def test_lost_writes_are_counted_only_where_the_data_was_read(loses: bool, read: bool, said: list[str]) -> None:
-    words = tracks(SHOP.report(*SHOP.deletion(loses=loses, read=read)))["pod deleted", "db0"]
+    words = strips(SHOP.report(*SHOP.deletion(loses=loses, read=read)))["pod deleted", "db0"]
     assert [each for each in words.split(", ") if "lost" in each] == said
 
 
 def test_what_happened_while_a_drill_prepared_its_fault_is_not_counted() -> None:
     late = [replace(each, t_s=10) if each.detail.get("phase") == "inject" else each for each in SHOP.outage()]
-    assert tracks(SHOP.report(*late))["outage", "api0"] == "2 of 15 requests failed"
+    assert strips(SHOP.report(*late))["outage", "api0"] == "2 of 15 requests failed"
 
 
 def test_the_blast_radius_tells_failing_clients_from_answering_and_unasked_ones() -> None:
