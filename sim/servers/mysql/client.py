@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from sim.errors import Refused
+from sim.servers.answers import AccessAnswer
 from sim.servers.endpoint import Endpoint, Exec, LocalSocket
 from sim.servers.mysql import contents, holders
 from sim.servers.mysql.admin import quoted_account, quoted_identifier, quoted_text
@@ -26,7 +27,7 @@ from sim.servers.mysql.driver import (
 )
 from sim.servers.mysql.ledger_store import MySqlLedgerStore, faulty_migration
 from sim.servers.mysql.stored_objects import StoredObjects
-from sim.servers.protocol import AccessAnswer, MySqlAccount
+from sim.servers.protocol import MySqlAccount
 
 SYSTEM_SCHEMAS = frozenset({"information_schema", "mysql", "performance_schema", "sys"})
 _NEEDS_SUPER = frozenset({"1227", "1419"})

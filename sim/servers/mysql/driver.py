@@ -10,9 +10,9 @@ import pymysql
 from pymysql.constants import CLIENT, CR
 
 from sim.errors import Refused, Unreachable
+from sim.servers.answers import AccessAnswer
 from sim.servers.endpoint import Endpoint, Exec, LocalSocket
 from sim.servers.mysql.admin import LocalAdmin
-from sim.servers.protocol import AccessAnswer
 
 Connection: TypeAlias = "pymysql.Connection[Any]"  # quoted: only the stubs make it generic
 

@@ -12,8 +12,8 @@ from redis.client import NEVER_DECODE
 from redis.retry import Retry
 
 from sim.errors import Refused, Unreachable
+from sim.servers.answers import AccessAnswer
 from sim.servers.endpoint import Endpoint
-from sim.servers.protocol import AccessAnswer
 from sim.servers.redis import holders
 from sim.servers.redis.ledger_store import RedisLedgerStore
 from sim.servers.redis.streams import RedisStreams

@@ -90,7 +90,7 @@ class _Team:
     def record(self) -> Record:
         return read_record(max((self.folder / "reports").glob("2*")) / RECORD_FILE)
 
-    def owed(self) -> list[str]:
+    def leftovers(self) -> list[str]:
         found = self.kube("-n", _SHOP, "get", "lease", lease.NAME, "--ignore-not-found", "-o", "json")
         return [each["what"] for each in lease.leftovers_in(lease.duties_of(json.loads(found or "{}")))]
 

@@ -9,8 +9,8 @@ from typing import Any, TypeVar
 from sim.clock import Clock
 from sim.documented.servers.rabbitmq.settings import RabbitSettings
 from sim.errors import Refused, RigError, Unreachable
+from sim.servers.answers import AccessAnswer
 from sim.servers.endpoint import EndpointLookup, Exec
-from sim.servers.protocol import AccessAnswer
 from sim.servers.protocols.messaging_protocol import ConsumerMode, RaftLog, Tuning
 from sim.servers.rabbitmq import contents
 from sim.servers.rabbitmq.administration import holders

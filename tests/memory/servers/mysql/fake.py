@@ -8,8 +8,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from sim.errors import Refused, RigError
+from sim.servers.answers import AccessAnswer
 from sim.servers.ledger_store import LedgerStore
-from sim.servers.protocol import AccessAnswer, MySqlAccount
+from sim.servers.protocol import MySqlAccount
 from sim.topology.plan.model import ServerSpec
 from tests.memory.servers.ledger_store import DAMAGE, FakeEntries, FakeLedgerStore
 from tests.memory.servers.model import Model

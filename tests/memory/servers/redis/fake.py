@@ -8,8 +8,8 @@ from dataclasses import dataclass, field, replace
 from typing import Self
 
 from sim.errors import Refused
+from sim.servers.answers import AccessAnswer
 from sim.servers.ledger_store import LedgerStore
-from sim.servers.protocol import AccessAnswer
 from sim.topology.plan.model import ServerSpec
 from tests.memory.servers.ledger_store import FakeEntries, FakeLedgerStore
 from tests.memory.servers.model import Model

@@ -200,7 +200,7 @@ class _Leases:
         with lease.holding(self._server.api().behind(gate), gate, consent, self.said.append) as hold:
             work(gate, hold)
 
-    def owed(self) -> list[str]:
+    def leftovers(self) -> list[str]:
         return [each["what"] for each in lease.leftovers_in(lease.duties_of(self.lease))]
 
 

@@ -27,7 +27,7 @@ from sim.documented.checks.facts import (
 from sim.errors import Refused, Unreachable
 from sim.history import History, Observation, Outcome, read_history
 from sim.scenario import Evidence, ScenarioContext
-from sim.servers.protocol import AccessAnswer
+from sim.servers.answers import AccessAnswer
 from sim.verdict import Status, failed, passed, unknown
 
 

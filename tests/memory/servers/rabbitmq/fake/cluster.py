@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from sim.errors import Refused, Unreachable
-from sim.servers.protocol import AccessAnswer
+from sim.servers.answers import AccessAnswer
 from sim.servers.protocols.messaging_protocol import (
     Consumer,
     ConsumerMode,
