@@ -1,4 +1,10 @@
-"""Takes the scenarios' durations from the record of a real run, for ``sim/documented/run/measured_durations.json``."""
+"""Takes the scenarios' durations from the record of a real run, for ``sim/documented/run/measured_durations.json``.
+
+Take them from a run with default options on an idle machine with two cores, or from the folders of its shards.
+``elapsed_s`` lasts from a scenario's first observation to its last. ``share_s`` divides each moment among the scenarios
+that ran on that stack at once. A row changes only if its scenario ran on real servers, in one attempt, and ended as
+PASS, not provable or a known contradiction. Scenarios that take ``--minutes`` have no row.
+"""
 
 from __future__ import annotations
 

@@ -65,6 +65,11 @@ def test_the_hand_written_reference_has_at_most_28000_words() -> None:
     assert sum(len(page.read_text(encoding="utf-8").split()) for page in reference) <= 28_000
 
 
+def test_the_pages_for_contributors_have_at_most_4000_words() -> None:
+    both = (_ROOT / "docs/architecture.md", _ROOT / "CONTRIBUTING.md")
+    assert sum(len(page.read_text(encoding="utf-8").split()) for page in both) <= 4_000
+
+
 def test_readme_counts_the_drills_and_the_drilled_servers() -> None:
     readme = _README.read_text(encoding="utf-8")
     assert f"[{len(DRILLS)} drills]" in readme

@@ -1,1 +1,18 @@
-"""One folder for each kind of server that a topology can have: its plan, readiness probe and scenarios' client."""
+"""One folder for each kind of server that a topology can have: its plan, readiness probe and scenarios' client.
+
+Another server of a known kind is only an entry in the topology. A new kind is a folder and a row in ``kinds.py``;
+``tests/unit/samples/static_web`` is a small example. The classes explain every field.
+
+- ``kind.py`` exports a ``Kind``, and imports no driver: how the topology's entry becomes pods (``plan.py``), its image,
+  memory and readiness path, what ``sim env`` and ``sim shell`` give, and further network policies.
+- ``connect.py`` exports ``LIVE``: the client, and where the kind has such, a readiness probe by its own protocol,
+  setup, permission tests, rotation, and the settings and data that a reset restores. Data that a reset records takes a
+  field in ``RecordedContents``.
+- ``tests/memory/servers/KIND/fake.py`` exports ``MODEL``: the server in memory, and its metrics page.
+- Its image is an entry in ``sim/engine/images/lock.yaml``, with a recipe if it can be built from packages.
+
+A plan declares each setting that the document lacks, with ``draft.differences_of``. A pure test fails on an undeclared
+one, and ``nox -s integration -- document`` compares the running data servers with those of the document's manifests.
+Other code asks what a kind is (``stores_traces``, ``sidecar_of``, ``on_request``), never for its name. A topology lists
+it under ``servers``, and scenarios get its client from ``context.servers.client(name)``.
+"""
