@@ -1,10 +1,14 @@
 """Which pods a checkpoint stops, and which of their directories it holds."""
 
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
 from sim.cluster.drilled import Provided
+from sim.cluster.nodes.copies import FreezeExpiredError
+from sim.develop.checkpoints import checkpoints
+from sim.develop.checkpoints.checkpoints import Checkpoints
 from sim.develop.checkpoints.members import (
     Member,
     beyond_checkpoints,
@@ -183,3 +187,29 @@ def test_a_login_that_an_earlier_release_has_not_recorded_is_no_change(monkeypat
     assert changed_facts(earlier, facts("postgres:17", "fake")) == []
     assert changed_facts(earlier, facts("postgres:16", "fake")) == ["software"]
     assert changed_facts(facts("postgres:17", "fake"), facts("postgres:17", "other")) == ["login"]
+
+
+def _save_whose_freeze_expires(monkeypatch, workloads, tolerated_s):
+    """Returns the losses that the user is asked about. A real copy would have to last nine minutes."""
+    survey = Mock(tolerated_freeze_s=lambda: tolerated_s)
+    memory = Mock(unrecorded={}, saved_at_shutdown={})
+    monkeypatch.setattr(checkpoints, "restarts", Mock())
+    monkeypatch.setattr(checkpoints, "StackRestart", Mock())
+    monkeypatch.setattr(Checkpoints, "_prepare", lambda *_: (Mock(), survey, [], memory))
+    monkeypatch.setattr(Checkpoints, "_copy_frozen", Mock(side_effect=FreezeExpiredError("It took too long.")))
+    monkeypatch.setattr(Checkpoints, "shut_down", lambda _self, _by, consent: (consent([]), survey))
+    monkeypatch.setattr(Checkpoints, "finish", lambda *_: [])
+    monkeypatch.setattr(Checkpoints, "prune", Mock())
+    asked = []
+    with Checkpoints(Mock(), Mock(), workloads, Mock(), Mock()).taken("A save", asked.extend):
+        return asked
+
+
+@pytest.mark.parametrize(("image", "losses"), [("memcached:1.6", 1), ("example.com/web:1", 0)])
+def test_a_save_that_must_restart_asks_about_a_server_that_sim_cannot_read(monkeypatch, image, losses):
+    assert len(_save_whose_freeze_expires(monkeypatch, _workloads(web={"image": image}), tolerated_s=30)) == losses
+
+
+def test_a_copy_that_has_used_all_its_time_restarts_nothing(monkeypatch):
+    with pytest.raises(FreezeExpiredError):
+        _save_whose_freeze_expires(monkeypatch, _workloads(web={"image": "example.com/web:1"}), tolerated_s=10**6)
