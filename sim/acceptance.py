@@ -6,22 +6,27 @@ import json
 import os
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import date
 from fnmatch import fnmatchcase
 from pathlib import Path
+from typing import Annotated
+
+from msgspec import Meta
 
 from sim.errors import BadInput
 from sim.manifests.policies.fields import Field
 from sim.support.decoding import UndecodableError, decode_text
 from sim.support.marked_yaml import read_marked_documents
 from sim.support.redaction import MARK
-from sim.support.settings.accepted_keys import DATE_PATTERN, ENTRY_KEYS
+from sim.support.settings.keys import Key, keys_of
 from sim.support.settings.project import Project
 
 FILE = "sim-accepted.yaml"
 NOT_VERIFIED = "not-verified"
 """As an entry's rule: it accepts that its subject has no evidence."""
+_DATE_PATTERN = r"^\d{4}-\d\d-\d\d$"
+_Date = Annotated[str, Meta(pattern=_DATE_PATTERN)]
 _EXAMPLE = (
     "a list of entries such as '- {rule: data-not-persistent, subject: Deployment shop/redis, reason: only a cache}'"
 )
@@ -34,13 +39,59 @@ class Acceptance:
     It names a ``rule``, or the key of a ``cause`` with all its consequences. ``until`` is its last day.
     """
 
-    rule: str
-    subject: str
-    aspect: str
-    reason: str
-    until: date | None
+    cause: Annotated[
+        str,
+        Key(
+            str | None,
+            "bucket-public/products",
+            "The key of a cause, as `sim verify --all` prints it. This accepts all its findings, including consequences"
+            " and workloads that appear later. An entry has either `cause` or `rule`.",
+        ),
+    ] = field(default="", kw_only=True)
+    rule: Annotated[
+        str,
+        Key(
+            str | None,
+            "data-not-persistent",
+            "The name of a rule whose findings are accepted; `sim docs RULE` explains it. An entry has either `cause`"
+            " or `rule`.",
+        ),
+    ]
+    subject: Annotated[
+        str,
+        Key(
+            str | None,
+            "Deployment shop/sessions",
+            "Accepts only the findings about this object, as the report names it. `*` and `?` are wildcards. Default:"
+            " all.",
+        ),
+    ]
+    aspect: Annotated[
+        str,
+        Key(
+            str | None,
+            "limits",
+            "Accepts only one of several findings that a rule has for the same subject; `verify.json` has the"
+            " `aspect` of each. `*` and `?` are wildcards. Default: all.",
+        ),
+    ]
+    reason: Annotated[
+        str,
+        Key(
+            str | None,
+            "Sessions may be lost.",
+            "Required. Why this is acceptable. The report shows it next to each finding.",
+        ),
+    ]
+    until: Annotated[
+        date | None,
+        Key(
+            _Date | None,
+            "2030-01-31",
+            "The last day on which the entry applies. After that, its findings count again. Default: it never expires.",
+        ),
+    ]
     where: str
-    cause: str = ""
 
     def matches(self, subject: str, aspect: str = "") -> bool:
         return matches(subject, self.subject) and matches(aspect, self.aspect)
@@ -81,8 +132,8 @@ def parse_acceptances(text: str, file: str) -> list[Acceptance]:
         if document.data is not None and not document.problems:
             acceptances += [_acceptance(entry, file) for entry in Field(document, (), document.data).items()]
         for problem in document.problems:
-            field = ".".join(map(str, problem.path[1:]))
-            where = f"{file}:{problem.mark.line}: {field}" if field else f"{file}:{problem.mark.line}"
+            key = ".".join(map(str, problem.path[1:]))
+            where = f"{file}:{problem.mark.line}: {key}" if key else f"{file}:{problem.mark.line}"
             mistakes.append(f"\n  {where}: {problem.message}")
     if mistakes:
         raise BadInput(f"{file} cannot be read:{''.join(mistakes)}", next_step=_EXAMPLE)
@@ -91,8 +142,9 @@ def parse_acceptances(text: str, file: str) -> list[Acceptance]:
 
 def _acceptance(entry: Field, file: str) -> Acceptance:
     """Reads one entry, and adds its mistakes to the problems of its document."""
-    entry.mapping(ENTRY_KEYS)
-    texts = {key: (entry.child(key).text() or "").strip() for key in ENTRY_KEYS if key != "until"}
+    keys = keys_of(Acceptance)
+    entry.mapping(keys)
+    texts = {key: (entry.child(key).text() or "").strip() for key in keys if key != "until"}
     if isinstance(entry.data, dict):
         _require_keys(entry, texts)
     until = entry.child("until").text(_date_fault)
@@ -118,7 +170,7 @@ def _require_keys(entry: Field, texts: Mapping[str, str]) -> None:
 
 def _date_fault(text: str) -> str | None:
     try:
-        date.fromisoformat(text if re.fullmatch(DATE_PATTERN, text) else "")
+        date.fromisoformat(text if re.fullmatch(_DATE_PATTERN, text) else "")
     except ValueError:
         return "expected a date such as 2030-01-31"
     return None

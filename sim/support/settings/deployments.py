@@ -2,68 +2,119 @@
 
 from __future__ import annotations
 
-import difflib
 import os
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
+from msgspec import Meta
+
+from sim.errors import BadInput
 from sim.nesting import TooDeepError, is_setting_too_deep
-from sim.support.settings.keys import TEXT, TEXTS, Key, table_of
-from sim.support.settings.target_settings import TARGET, TargetSettings, parse_target
-from sim.support.settings.toml_lines import KeyPath
+from sim.support.settings.keys import (
+    AnyTable,
+    Confidential,
+    Key,
+    Text,
+    Texts,
+    keys_of,
+    local_path,
+    local_paths,
+    read_fields,
+)
+from sim.support.settings.target_settings import TargetSettings, parse_target
+from sim.support.settings.toml_lines import KeyPath, closest
 
-_NAME = {"type": "string", "pattern": "^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$"}
+_Name = Annotated[str, Meta(pattern="^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$")]
 _DEPLOYMENT_NAME = re.compile(r"\w[\w.-]*")
-RELEASE_KEYS: Mapping[str, Key] = {
-    "chart": Key(TEXT, '"charts/web"', "The folder that has `Chart.yaml`. Required."),
-    "name": Key(_NAME, '"web"', "The release name. Required."),
-    "namespace": Key(_NAME, '"shop"', "Like `helm --namespace`. Default: that of the deployment."),
-    "values": Key(TEXTS, '["values/production.yaml"]', "Values files. Each overrides those before it."),
-    "set": Key({"type": "object"}, '{"image.tag" = "1.4", replicas = 2}', "Like `helm --set`, with TOML's types."),
-}
-DEPLOYMENT_KEYS: Mapping[str, Key] = {
-    "paths": Key(
-        TEXTS,
-        '["k8s/overlays/production"]',
-        "Kustomizations, files, and folders with all below them. Argo CD and Flux objects in them are followed.",
-    ),
-    "releases": Key(
-        {"type": "array", "items": {**table_of(RELEASE_KEYS), "required": ["chart", "name"]}},
-        '[{chart = "charts/web", name = "web"}]',
-        "Its Helm releases, one for each `helm upgrade --install`.",
-    ),
-    "namespace": Key(_NAME, '"shop"', "The namespace for objects that have none, like `kubectl --namespace`."),
-    "set": Key({"type": "object"}, '{IMAGE_TAG = "1.4"}', "The values of `${NAME}` in `paths`, as for `envsubst`."),
-    "target": replace(TARGET, description="Its cluster. Default: the project's `target`."),
-    "default": Key({"type": "boolean"}, "true", "Commands use it when they are given no other. Default: the first."),
-}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HelmRelease:
     """``settings`` are those of ``set``, by their dotted names."""
 
-    chart: Path
+    chart: Annotated[
+        Path,
+        Key(Text, '"charts/web"', "The folder that has `Chart.yaml`. Required.", required=True, convert=local_path),
+    ]
+    name: Annotated[str, Key(_Name, '"web"', "The release name. Required.", required=True)]
+    namespace: Annotated[str, Key(_Name, '"shop"', "Like `helm --namespace`. Default: that of the deployment.")] = ""
+    values: Annotated[
+        tuple[Path, ...],
+        Key(Texts, '["values/production.yaml"]', "Values files. Each overrides those before it.", convert=local_paths),
+    ] = ()
+    settings: Annotated[
+        Mapping[str, Any],
+        Key(
+            AnyTable,
+            '{"image.tag" = "1.4", replicas = 2}',
+            "Like `helm --set`, with TOML's types.",
+            name="set",
+            parse=_helm_settings,
+        ),
+    ] = field(default_factory=dict, repr=False)
+
+
+class NamedDeployment(Confidential, frozen=True, kw_only=True):
+    """Only a command that reads the deployment needs its files to exist."""
+
     name: str
-    namespace: str = ""
-    values: tuple[Path, ...] = ()
-    settings: Mapping[str, Any] = field(default_factory=dict, repr=False)
+    paths: Annotated[
+        tuple[Path, ...],
+        Key(
+            Texts,
+            '["k8s/overlays/production"]',
+            "Kustomizations, files, and folders with all below them. Argo CD and Flux objects in them are followed.",
+            convert=local_paths,
+        ),
+    ] = ()
+    releases: Annotated[
+        tuple[HelmRelease, ...],
+        Key(
+            list[HelmRelease],
+            '[{chart = "charts/web", name = "web"}]',
+            "Its Helm releases, one for each `helm upgrade --install`.",
+            parse=_releases,
+        ),
+    ] = ()
+    namespace: Annotated[
+        str, Key(_Name, '"shop"', "The namespace for objects that have none, like `kubectl --namespace`.")
+    ] = ""
+    variables: Annotated[
+        Mapping[str, str],
+        Key(
+            AnyTable,
+            '{IMAGE_TAG = "1.4"}',
+            "The values of `${NAME}` in `paths`, as for `envsubst`.",
+            name="set",
+            parse=_variables,
+        ),
+    ] = {}
+    target: Annotated[
+        TargetSettings | None,
+        Key(
+            str | TargetSettings,
+            '"production.json"',
+            "Its cluster. Default: the project's `target`.",
+            parse=parse_target,
+        ),
+    ] = None
+    is_default: Annotated[
+        bool, Key(bool, "true", "Commands use it when they are given no other. Default: the first.", name="default")
+    ] = False
+    where: KeyPath
 
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class NamedDeployment:
-    """``files``: each path with the key that has it. Only a command that reads the deployment needs them to exist."""
-
-    name: str
-    paths: tuple[Path, ...]
-    releases: tuple[HelmRelease, ...]
-    namespace: str
-    variables: Mapping[str, str] = field(repr=False)
-    files: tuple[tuple[Path, KeyPath], ...] = field(repr=False)
-    target: TargetSettings | None = None
+    @property
+    def files(self) -> list[tuple[Path, KeyPath]]:
+        """Each path with the key that has it."""
+        files = [(path, self.where.at("paths")) for path in self.paths]
+        for index, release in enumerate(self.releases):
+            place = self.where.at("releases").at(index)
+            files.append((release.chart, place.at("chart")))
+            files += [(file, place.at("values")) for file in release.values]
+        return files
 
     def require_files(self) -> None:
         """Raises BadInput."""
@@ -79,57 +130,57 @@ class NamedDeployment:
 
 def parse_deployments(given: object, where: KeyPath) -> dict[str, NamedDeployment]:
     """Returns them by name, the default first. Raises BadInput."""
-    tables = {name: where.at(name).table(table) for name, table in where.table(given).items()}
-    deployments = {name: _deployment(name, table, where.at(name)) for name, table in tables.items()}
-    defaults = [name for name, table in tables.items() if table.get("default")]
+    deployments = {name: _deployment(name, table, where.at(name)) for name, table in where.table(given).items()}
+    defaults = [name for name, deployment in deployments.items() if deployment.is_default]
     if len(defaults) > 1:
         raise where.at(defaults[1]).at("default").error(f"is also set for {defaults[0]}", "keep one of them")
     return {name: deployments[name] for name in (*defaults, *deployments)}
 
 
-def _deployment(name: str, table: Mapping[str, Any], where: KeyPath) -> NamedDeployment:
-    # The target's own parser says which of its parts is wrong.
-    where.checked({key: value for key, value in table.items() if key != "target"}, DEPLOYMENT_KEYS)
+def _deployment(name: str, given: object, where: KeyPath) -> NamedDeployment:
+    deployment = NamedDeployment(name=name, where=where, **read_fields(NamedDeployment, given, where))
     if not _DEPLOYMENT_NAME.fullmatch(name):
         raise where.error("is not a valid name", "letters, digits, -, _ and . only")
-    namespace = table.get("namespace", "")
-    paths = tuple(map(where.beside, table.get("paths", ())))
-    files = [(path, where.at("paths")) for path in paths]
-    releases: dict[tuple[str, str], HelmRelease] = {}
-    for index, entry in enumerate(table.get("releases", ())):
-        place = where.at("releases").at(index)
-        release = _release(place.checked(entry, RELEASE_KEYS, ("chart", "name")), place)
-        if releases.setdefault((release.namespace or namespace, release.name), release) is not release:
-            raise place.at("name").error("is that of another release in its namespace", "a name of its own")
-        files += [(release.chart, place.at("chart")), *((file, place.at("values")) for file in release.values)]
-    if not files:
+    if not deployment.paths and not deployment.releases:
         raise where.error("has neither paths nor releases", "sim docs deployments")
-    settings = table.get("set", {})
-    for variable, value in settings.items():
+    installed = set()
+    for index, release in enumerate(deployment.releases):
+        identity = (release.namespace or deployment.namespace, release.name)
+        if identity in installed:
+            place = where.at("releases").at(index).at("name")
+            raise place.error("is that of another release in its namespace", "a name of its own")
+        installed.add(identity)
+    return deployment
+
+
+def _releases(given: object, where: KeyPath) -> tuple[HelmRelease, ...]:
+    if not isinstance(given, list):
+        raise _wrong_type(NamedDeployment, "releases", where)
+    return tuple(HelmRelease(**read_fields(HelmRelease, entry, where.at(index))) for index, entry in enumerate(given))
+
+
+def _variables(given: object, where: KeyPath) -> dict[str, str]:
+    if not isinstance(given, dict):
+        raise _wrong_type(NamedDeployment, "set", where)
+    variables = {}
+    for name, value in given.items():
         if not isinstance(value, str | int):
-            raise where.at("set").at(variable).error("is not a string", "quotes; a chart's values go in its release")
-    return NamedDeployment(
-        name=name,
-        paths=paths,
-        releases=tuple(releases.values()),
-        namespace=namespace,
-        variables={key: value if isinstance(value, str) else str(value).lower() for key, value in settings.items()},
-        files=tuple(files),
-        target=parse_target(table.get("target"), where.at("target")),
-    )
+            raise where.at(name).error("is not a string", "quotes; a chart's values go in its release")
+        variables[name] = value if isinstance(value, str) else str(value).lower()
+    return variables
 
 
-def _release(table: Mapping[str, Any], where: KeyPath) -> HelmRelease:
-    settings = dict(_by_dotted_name(table.get("set", {})))
+def _helm_settings(given: object, where: KeyPath) -> dict[str, Any]:
+    if not isinstance(given, dict):
+        raise _wrong_type(HelmRelease, "set", where)
+    settings = dict(_by_dotted_name(given))
     if any(is_setting_too_deep(name, value) for name, value in settings.items()):
-        raise TooDeepError(where.at("set").place)
-    return HelmRelease(
-        chart=where.beside(table["chart"]),
-        name=table["name"],
-        namespace=table.get("namespace", ""),
-        values=tuple(map(where.beside, table.get("values", ()))),
-        settings=settings,
-    )
+        raise TooDeepError(where.place)
+    return settings
+
+
+def _wrong_type(table: type, name: str, where: KeyPath) -> BadInput:
+    return where.error("has the wrong type", f"{name} = {keys_of(table)[name].example}")
 
 
 def _by_dotted_name(table: Mapping[str, Any], parent: str = "") -> Iterator[tuple[str, Any]]:
@@ -144,5 +195,5 @@ def _by_dotted_name(table: Mapping[str, Any], parent: str = "") -> Iterator[tupl
 
 def _nearest_file(path: Path) -> str:
     missing = next(part for part in (*reversed(path.parents), path) if not os.path.exists(part))  # noqa: PTH110
-    near = difflib.get_close_matches(missing.name, [other.name for other in missing.parent.glob("*")], n=1)
-    return str(missing.with_name(near[0]) / path.relative_to(missing)) if near else ""
+    near = closest(missing.name, [other.name for other in missing.parent.glob("*")])
+    return str(missing.with_name(near) / path.relative_to(missing)) if near else ""

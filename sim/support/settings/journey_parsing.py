@@ -2,27 +2,25 @@
 
 from __future__ import annotations
 
-import difflib
 import json
-import mimetypes
 import re
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from msgspec import Struct
+
 from sim.errors import BadInput
 from sim.support.settings.journeys import (
-    COMMAND_KEYS,
     ID,
-    JOURNEY_KEYS,
-    REQUEST_KEYS,
     Command,
     Journey,
     Request,
     Upload,
 )
+from sim.support.settings.keys import is_valid, keys_of
+from sim.support.settings.toml_lines import suggested
 
 _MAX_JOURNEYS = 20
 _MAX_UPLOAD_BYTES = 2**20
@@ -30,18 +28,16 @@ _NAME = re.compile(r"\w[\w .-]{0,39}")
 _TOKEN = re.compile(r"[A-Za-z0-9!#$%&'*+.^_`|~-]+")
 _HEADER_VALUE = re.compile(r"[ -~]*")
 _BODIES = ("json", "form", "body")
-_EXAMPLE = '[[journeys]], and below it name = "order" and write = ' + JOURNEY_KEYS["write"].example
 
 
-@dataclass(frozen=True, slots=True)
-class _Where:
+class _Where(Struct, frozen=True):
     """A part of the settings, for messages."""
 
     file: Path
     part: str
 
     def at(self, key: str) -> _Where:
-        return replace(self, part=f"{self.part}: {key}")
+        return _Where(self.file, f"{self.part}: {key}")
 
     def error(self, what: str, next_step: str = "") -> BadInput:
         return BadInput(f"{self.file}: {self.part} {what}.", next_step=next_step or "sim docs journeys")
@@ -51,7 +47,9 @@ def parse_journeys(given: object, file: Path) -> tuple[Journey, ...]:
     """Raises BadInput."""
     where = _Where(file, "journeys")
     if not isinstance(given, list):
-        raise where.error("is not a list of tables", _EXAMPLE)
+        raise where.error(
+            "is not a list of tables", f'[[journeys]], and below it name = "order" and {_example(Journey, "write")}'
+        )
     if len(given) > _MAX_JOURNEYS:
         raise where.error(f"has {len(given)} entries, and at most {_MAX_JOURNEYS} are allowed")
     journeys = tuple(_journey(entry, _Where(file, f"journey {number}")) for number, entry in enumerate(given, 1))
@@ -63,20 +61,21 @@ def parse_journeys(given: object, file: Path) -> tuple[Journey, ...]:
 
 
 def _journey(given: object, where: _Where) -> Journey:
-    table = _table(given, JOURNEY_KEYS, ("name", "write"), where)
+    table = _table_of(Journey, given, where)
     name = table["name"]
     if not isinstance(name, str) or not _NAME.fullmatch(name):
         raise where.at("name").error("must have 1 to 40 letters, digits, spaces, dots or hyphens", 'name = "order"')
-    where = replace(where, part=f"journey {name!r}")
-    if table.get("repeats", "forbidden") not in JOURNEY_KEYS["repeats"].schema["enum"]:
+    where = _Where(where.file, f"journey {name!r}")
+    if "repeats" in table and not is_valid(table["repeats"], keys_of(Journey)["repeats"].written):
         raise where.at("repeats").error('must be "allowed" or "forbidden"', 'repeats = "allowed"')
     headers = _headers(table.get("headers", {}), where.at("headers"))
     entries = _numbered(table["write"], where.at("write"))
     writes = [_request(*entry, headers, "POST" if entry is entries[-1] else "") for entry in entries]
     if not writes:
-        raise where.at("write").error("has no request", f"write = {JOURNEY_KEYS['write'].example}")
+        raise where.at("write").error("has no request", _example(Journey, "write"))
     journey = Journey(
         name=name,
+        headers=headers,
         setup=_setup(table.get("setup", []), where.at("setup"), headers),
         preparations=tuple(writes[:-1]),
         write=writes[-1],
@@ -98,7 +97,7 @@ def _check_placeholders(journey: Journey, where: _Where) -> None:
     read = journey.read
     is_read_by_answer = read and read.contains and ID not in read.contains and read.uses_an_answer
     if not is_read_by_answer:
-        raise where.at("write").error("carries no {id}", f"write = {JOURNEY_KEYS['write'].example}")
+        raise where.at("write").error("carries no {id}", _example(Journey, "write"))
 
 
 def _numbered(given: object, where: _Where) -> list[tuple[object, _Where]]:
@@ -112,23 +111,23 @@ def _setup(given: object, where: _Where, headers: Mapping[str, str]) -> tuple[Re
     constant = {name: value for name, value in headers.items() if not re.search(r"\{(?:id|answer|cookie)\b", value)}
     steps: list[Request | Command] = []
     for entry, place in _numbered(given, where):
-        is_command = isinstance(entry, dict) and not COMMAND_KEYS.keys().isdisjoint(entry)
+        is_command = isinstance(entry, dict) and not keys_of(Command).keys().isdisjoint(entry)
         steps.append(_command(entry, place) if is_command else _request(entry, place, constant))
     return tuple(steps)
 
 
 def _command(given: object, where: _Where) -> Command:
-    table = _table(given, COMMAND_KEYS, ("workload", "command"), where)
+    table = _table_of(Command, given, where)
     words = table["command"]
     if not isinstance(words, list) or not words or not all(isinstance(word, str) for word in words):
-        raise where.at("command").error("is not a list of strings", f"command = {COMMAND_KEYS['command'].example}")
+        raise where.at("command").error("is not a list of strings", _example(Command, "command"))
     return Command(
         workload=_text(table, "workload", where), words=tuple(words), container=_text(table, "container", where)
     )
 
 
 def _request(given: object, where: _Where, headers: Mapping[str, str], default_method: str = "") -> Request:
-    table = _table(given, REQUEST_KEYS, ("url",), where)
+    table = _table_of(Request, given, where)
     bodies = [key for key in _BODIES if key in table]
     if "files" in table and "form" not in table:
         bodies.append("files")
@@ -149,12 +148,22 @@ def _request(given: object, where: _Where, headers: Mapping[str, str], default_m
     )
 
 
+def _example(table: type, name: str) -> str:
+    return f"{name} = {keys_of(table)[name].example}"
+
+
+def _table_of(table: type, given: object, where: _Where) -> Mapping[str, Any]:
+    keys = keys_of(table)
+    required = [name for name, key in keys.items() if key.required]
+    return _table(given, keys, required, where)
+
+
 def _table(given: object, keys: Collection[str], required: Collection[str], where: _Where) -> Mapping[str, Any]:
     if not isinstance(given, dict):
         raise where.error("is not a table", f"a table with {' and '.join(required)}")
     for key in given:
         if key not in keys:
-            raise where.error(f"has no key {key!r}", ", ".join(difflib.get_close_matches(key, keys, n=1) or keys))
+            raise where.error(f"has no key {key!r}", suggested(key, keys))
     for key in required:
         if key not in given:
             raise where.error(f"lacks {key}")
@@ -206,7 +215,7 @@ def _json(given: object, where: _Where) -> object:
 
 def _uploads(given: object, where: _Where) -> tuple[Upload, ...]:
     if not isinstance(given, dict):
-        raise where.error("is not a table", f"files = {REQUEST_KEYS['files'].example}")
+        raise where.error("is not a table", _example(Request, "files"))
     return tuple(_upload(field, entry, where.at(field)) for field, entry in given.items())
 
 
@@ -218,7 +227,13 @@ def _upload(field: str, given: object, where: _Where) -> Upload:
         raise where.error("needs either content or path")
     name = _text(table, "name", where)
     content = _file_content(_text(table, "path", where), where) if "path" in table else _text(table, "content", where)
-    return Upload(field, name, content, mimetypes.guess_type(name)[0] or "application/octet-stream")
+    return Upload(field, name, content, _content_type(name))
+
+
+def _content_type(name: str) -> str:
+    import mimetypes  # noqa: PLC0415 - every command reads the settings, and few of them have an upload
+
+    return mimetypes.guess_type(name)[0] or "application/octet-stream"
 
 
 def _file_content(path: str, where: _Where) -> bytes:

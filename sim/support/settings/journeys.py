@@ -1,90 +1,34 @@
-"""Writes through an application, as ``journeys`` in the project's settings describes them."""
+"""Writes through an application, as ``journeys`` in the project's settings describes them.
+
+``journey_parsing`` reads these keys: their values depend on each other, and no message may quote one.
+"""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
-from typing import Any
+from typing import Annotated, Any, Literal
 from urllib.parse import urlsplit
 
-from sim.support.settings.keys import TEXT, Key, Schema, table_of
+from msgspec import Meta, Struct
+
+from sim.support.settings.keys import (
+    AnyTable,
+    Key,
+    Text,
+)
 
 PLACEHOLDER = re.compile(r"""\{(id|answer(?:\.[^\s{}."']+)*|secret\.[a-z0-9.-]+/[\w.-]+|cookie\.[\w.-]+)\}""")
 ID = "{id}"
 SECRET = "secret."  # noqa: S105 - how such a placeholder begins
 COOKIE = "cookie."
-_SCALARS: Schema = {"type": "object", "additionalProperties": {"type": ["string", "number"]}}
-
-REQUEST_KEYS: Mapping[str, Key] = {
-    "url": Key(
-        {"type": "string", "pattern": "^https?://"},
-        '"http://web.shop/orders?note={id}"',
-        "Required. Its host is a Service of the manifests, or a host of one of their Ingresses.",
-    ),
-    "method": Key(TEXT, '"PUT"', "Default: POST for the write and for a request with a body, and otherwise GET."),
-    "headers": Key(_SCALARS, '{Authorization = "Bearer {answer.token}"}', "Further headers. They replace sim's own."),
-    "json": Key({}, '{note = "{id}"}', "A body that is sent as JSON."),
-    "form": Key(_SCALARS, '{user = "test"}', "A body that is sent as a form."),
-    "body": Key(
-        {"type": "string"}, '"note={id}"', "A body that is sent as it is. Give its `Content-Type` in `headers`."
-    ),
-    "files": Key(
-        {"type": "object", "additionalProperties": {"type": ["string", "object"]}},
-        '{invoice = {name = "{id}.txt", content = "{id}"}, photo = "photo.jpg"}',
-        "Uploads, which may go with `form`. A value is a file of at most 1 MiB in or below this folder, or a table with"
-        " `name` and either `content` or `path`.",
-    ),
-    "contains": Key(
-        TEXT,
-        '"done"',
-        "In `read`: what shows that the write has arrived, in place of its id. In another request: what its answer"
-        " must have to count as a success.",
-    ),
-}
-COMMAND_KEYS: Mapping[str, Key] = {
-    "workload": Key(
-        TEXT, '"shop/web"', "Required. The command runs in one of its Ready pods. The namespace is optional."
-    ),
-    "container": Key(TEXT, '"app"', "Default: the first that is no known sidecar."),
-    "command": Key(
-        {"type": "array", "items": {"type": "string"}, "minItems": 1},
-        '["./manage.py", "loaddata", "users"]',
-        "Required. The program and its arguments. No shell reads them.",
-    ),
-}
-_COMMAND: Schema = {**table_of(COMMAND_KEYS), "required": ["workload", "command"]}
-_REQUEST: Schema = {**table_of(REQUEST_KEYS), "required": ["url"]}
-_REQUESTS: Schema = {**_REQUEST, "type": ["object", "array"], "items": _REQUEST}
-JOURNEY_KEYS: Mapping[str, Key] = {
-    "name": Key(TEXT, '"order"', "Required. Its name in the report."),
-    "headers": Key(_SCALARS, '{Accept = "application/json"}', "Headers for all of its requests."),
-    "setup": Key(
-        {"anyOf": [_REQUEST, _COMMAND, {"type": "array", "items": {"anyOf": [_REQUEST, _COMMAND]}}]},
-        '[{url = "http://web.shop/login", form = {user = "test", password = "test"}}]',
-        "Requests and commands that come first, such as a login. They are repeated if the session may have been lost.",
-    ),
-    "write": Key(
-        _REQUESTS,
-        '{url = "http://web.shop/orders", json = {note = "{id}"}}',
-        "Required. The request that carries the id. In a list it is the last, and the others prepare each write.",
-    ),
-    "read": Key(
-        _REQUEST,
-        '{url = "http://web.shop/orders?note={id}"}',
-        "The request that shows a write. Default: sim counts the writes where it finds them in servers and files.",
-    ),
-    "repeats": Key(
-        {"enum": ["allowed", "forbidden"]},
-        '"allowed"',
-        "Whether a write may take effect more than once. Default: `forbidden`.",
-    ),
-}
-JOURNEYS_SCHEMA: Schema = {"type": "array", "items": {**table_of(JOURNEY_KEYS), "required": ["name", "write"]}}
+_Url = Annotated[str, Meta(pattern="^https?://")]
+_Scalars = dict[str, str | float]
+_Words = Annotated[list[str], Meta(min_length=1)]
+_Repeats = Literal["allowed", "forbidden"]
 
 
-@dataclass(frozen=True, slots=True)
-class Upload:
+class Upload(Struct, frozen=True):
     """``content`` is text with placeholders, or the bytes of a file."""
 
     field: str
@@ -93,18 +37,48 @@ class Upload:
     content_type: str
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Request:
+class Request(Struct, frozen=True, kw_only=True):
     """Its texts may have placeholders."""
 
-    url: str
-    method: str = "GET"
-    headers: Mapping[str, str] = field(default_factory=dict)
-    json: Any = None
-    form: Mapping[str, str] | None = None
-    body: str | None = None
-    files: tuple[Upload, ...] = ()
-    contains: str = ""
+    url: Annotated[
+        str,
+        Key(
+            _Url,
+            '"http://web.shop/orders?note={id}"',
+            "Required. Its host is a Service of the manifests, or a host of one of their Ingresses.",
+            required=True,
+        ),
+    ]
+    method: Annotated[
+        str, Key(Text, '"PUT"', "Default: POST for the write and for a request with a body, and otherwise GET.")
+    ] = "GET"
+    headers: Annotated[
+        Mapping[str, str],
+        Key(_Scalars, '{Authorization = "Bearer {answer.token}"}', "Further headers. They replace sim's own."),
+    ] = {}
+    json: Annotated[Any, Key(Any, '{note = "{id}"}', "A body that is sent as JSON.")] = None
+    form: Annotated[Mapping[str, str] | None, Key(_Scalars, '{user = "test"}', "A body that is sent as a form.")] = None
+    body: Annotated[
+        str | None, Key(str, '"note={id}"', "A body that is sent as it is. Give its `Content-Type` in `headers`.")
+    ] = None
+    files: Annotated[
+        tuple[Upload, ...],
+        Key(
+            dict[str, str | AnyTable],
+            '{invoice = {name = "{id}.txt", content = "{id}"}, photo = "photo.jpg"}',
+            "Uploads, which may go with `form`. A value is a file of at most 1 MiB in or below this folder, or a"
+            " table with `name` and either `content` or `path`.",
+        ),
+    ] = ()
+    contains: Annotated[
+        str,
+        Key(
+            Text,
+            '"done"',
+            "In `read`: what shows that the write has arrived, in place of its id. In another request: what its answer"
+            " must have to count as a success.",
+        ),
+    ] = ""
 
     def __str__(self) -> str:
         """Without the query, which may hold a token."""
@@ -122,13 +96,29 @@ class Request:
         return any(name.startswith("answer") for name in self.placeholders)
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Command:
+class Command(Struct, frozen=True, kw_only=True):
     """A step of the setup that runs in a pod. Its ``words`` may have placeholders."""
 
-    workload: str
-    words: tuple[str, ...]
-    container: str = ""
+    workload: Annotated[
+        str,
+        Key(
+            Text,
+            '"shop/web"',
+            "Required. The command runs in one of its Ready pods. The namespace is optional.",
+            required=True,
+        ),
+    ]
+    container: Annotated[str, Key(Text, '"app"', "Default: the first that is no known sidecar.")] = ""
+    words: Annotated[
+        tuple[str, ...],
+        Key(
+            _Words,
+            '["./manage.py", "loaddata", "users"]',
+            "Required. The program and its arguments. No shell reads them.",
+            name="command",
+            required=True,
+        ),
+    ]
 
     def __str__(self) -> str:
         """Without the arguments, which may hold a password."""
@@ -139,15 +129,49 @@ class Command:
         return {name for word in self.words for name in PLACEHOLDER.findall(word)}
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Journey:
-    name: str
-    setup: tuple[Request | Command, ...] = ()
+class Journey(Struct, frozen=True, kw_only=True):
+    name: Annotated[str, Key(Text, '"order"', "Required. Its name in the report.", required=True)]
+    headers: Annotated[
+        Mapping[str, str], Key(_Scalars, '{Accept = "application/json"}', "Headers for all of its requests.")
+    ] = {}
+    """Each request has them among its own."""
+    setup: Annotated[
+        tuple[Request | Command, ...],
+        Key(
+            Request | Command | list[Request | Command],
+            '[{url = "http://web.shop/login", form = {user = "test", password = "test"}}]',
+            "Requests and commands that come first, such as a login. They are repeated if the session may have been"
+            " lost.",
+        ),
+    ] = ()
     preparations: tuple[Request, ...] = ()
     """They are sent before each write."""
-    write: Request
-    read: Request | None = None
-    allows_repeats: bool = False
+    write: Annotated[
+        Request,
+        Key(
+            Request | list[Request],
+            '{url = "http://web.shop/orders", json = {note = "{id}"}}',
+            "Required. The request that carries the id. In a list it is the last, and the others prepare each write.",
+            required=True,
+        ),
+    ]
+    read: Annotated[
+        Request | None,
+        Key(
+            Request,
+            '{url = "http://web.shop/orders?note={id}"}',
+            "The request that shows a write. Default: sim counts the writes where it finds them in servers and files.",
+        ),
+    ] = None
+    allows_repeats: Annotated[
+        bool,
+        Key(
+            _Repeats,
+            '"allowed"',
+            "Whether a write may take effect more than once. Default: `forbidden`.",
+            name="repeats",
+        ),
+    ] = False
 
     @property
     def steps(self) -> tuple[Request | Command, ...]:

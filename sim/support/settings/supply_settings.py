@@ -9,77 +9,29 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Annotated, Literal, get_args
+
+from msgspec import Meta
 
 from sim.errors import BadInput
-from sim.support.settings.keys import TEXT, Key
+from sim.support.settings.keys import (
+    Confidential,
+    Key,
+    Text,
+    is_valid,
+    keys_of,
+    read_fields,
+)
 from sim.support.settings.toml_lines import KeyPath
 
-OPTIONAL_OPERATORS = ("cert-manager", "prometheus-operator")
-_MAX_PORT = 65535
-_VERSION = r"^[0-9]{1,3}(\.[0-9]{1,3}){0,2}$"
-_FILE_IN_POD = r"^(/[^/:]+)+$"
+_Operator = Literal["cert-manager", "prometheus-operator"]
+OPTIONAL_OPERATORS: tuple[str, ...] = get_args(_Operator)
 _OBJECT_KEY = r"^[-._a-zA-Z0-9]{1,253}$"
 _SERVER_NAME = re.compile(r"[\w.-]{1,253}", re.ASCII)
-_BESIDE_THE_KIND: Mapping[str, Key] = {
-    "version": Key({"type": "string", "pattern": _VERSION}, '"11.4"', "The version in the tag of its official image."),
-    "load": Key(
-        TEXT,
-        '"db/schema.sql"',
-        "A file of SQL, plain or gzipped, that is run in each of the applications' databases before they start.",
-    ),
-    "port": Key(
-        {"type": "integer", "minimum": 1, "maximum": _MAX_PORT},
-        "3307",
-        "A port on which it is reached, beside those in the manifests and its usual one.",
-    ),
-    "tls": Key(
-        {"type": "boolean"},
-        "true",
-        "Whether the clients of a Redis or RabbitMQ connect with TLS. Default: as their variables say.",
-    ),
-    "ca_file": Key(
-        {"type": "string", "pattern": _FILE_IN_POD},
-        '"/etc/ssl/provider.pem"',
-        "The file in which its clients have your provider's authority. sim mounts its own there.",
-    ),
-    "user": Key(TEXT, '"shop"', "An account to create, beside those that sim has found in the manifests."),
-    "password": Key({"type": "string"}, '"only-for-tests"', "The password of that account."),
-    "database": Key(TEXT, '"orders"', "The database or virtual host of that account."),
-}
-SUPPLY_KEYS: Mapping[str, Key] = {
-    "values": Key(
-        {
-            "type": "object",
-            "additionalProperties": {
-                "type": "object",
-                "propertyNames": {"pattern": _OBJECT_KEY},
-                "additionalProperties": {"type": "string"},
-            },
-        },
-        '{payments = {API_URL = "http://payments-mock.shop"}}',
-        'The values of Secrets and ConfigMaps whose content is not in the manifests, by name or `"NAMESPACE/NAME"`.',
-    ),
-    "env_file": Key(
-        TEXT,
-        '".env.test"',
-        "A file with values for all other such keys, by the name of the key or of the variable that reads it.",
-    ),
-    "servers": Key(
-        {"type": "object"},
-        '{DB_HOST = {kind = "mariadb"}}',
-        "The servers outside the cluster, each by its host name or by a variable that has its address.",
-    ),
-    "operators": Key(
-        {"type": "array", "items": {"enum": list(OPTIONAL_OPERATORS)}},
-        '["cert-manager"]',
-        f"Operators to compile although no workload needs them: {', '.join(OPTIONAL_OPERATORS)}.",
-    ),
-}
-
-
-def server_keys(kinds: Sequence[str]) -> Mapping[str, Key]:
-    kind = Key({"enum": list(kinds)}, '"mariadb"', f"One of {', '.join(kinds)}. Default: sim's guess.")
-    return {"kind": kind, **_BESIDE_THE_KIND}
+_Version = Annotated[str, Meta(pattern=r"^[0-9]{1,3}(\.[0-9]{1,3}){0,2}$")]
+_Port = Annotated[int, Meta(ge=1, le=65535)]
+_FileInPod = Annotated[str, Meta(pattern=r"^(/[^/:]+)+$")]
+_Values = dict[Annotated[str, Meta(pattern=_OBJECT_KEY)], str]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,27 +39,87 @@ class ServerSettings:
     """``place`` is the entry's file and line."""
 
     place: str = field(default="", compare=False)
-    kind: str = ""
+    kind: Annotated[str, Key(str, '"mariadb"', "Default: sim's guess.", parse=_kind)] = ""
     kind_error: str = field(default="", compare=False, repr=False)
     """What to say if sim does not supply that kind; empty if the entry names none."""
-    version: str = ""
-    load: Path | None = None
-    port: int = 0
-    tls: bool | None = None
-    ca_file: str = ""
-    user: str = ""
-    password: str = field(default="", repr=False)
-    database: str = ""
+    version: Annotated[str, Key(_Version, '"11.4"', "The version in the tag of its official image.")] = ""
+    load: Annotated[
+        Path | None,
+        Key(
+            Text,
+            '"db/schema.sql"',
+            "A file of SQL, plain or gzipped, that is run in each of the applications' databases before they start.",
+            convert=_path,
+        ),
+    ] = None
+    port: Annotated[
+        int, Key(_Port, "3307", "A port on which it is reached, beside those in the manifests and its usual one.")
+    ] = 0
+    tls: Annotated[
+        bool | None,
+        Key(
+            bool,
+            "true",
+            "Whether the clients of a Redis or RabbitMQ connect with TLS. Default: as their variables say.",
+        ),
+    ] = None
+    ca_file: Annotated[
+        str,
+        Key(
+            _FileInPod,
+            '"/etc/ssl/provider.pem"',
+            "The file in which its clients have your provider's authority. sim mounts its own there.",
+        ),
+    ] = ""
+    user: Annotated[
+        str, Key(Text, '"shop"', "An account to create, beside those that sim has found in the manifests.")
+    ] = ""
+    password: Annotated[str, Key(str, '"only-for-tests"', "The password of that account.", parse=_password)] = field(
+        default="", repr=False
+    )
+    database: Annotated[str, Key(Text, '"orders"', "The database or virtual host of that account.")] = ""
 
 
-@dataclass(frozen=True, slots=True)
-class SupplySettings:
+class SupplySettings(Confidential, frozen=True):
     """The files are named, not read: only ``sim verify`` needs them."""
 
-    values: Mapping[str, Mapping[str, str]] = field(default_factory=dict, repr=False)
-    env_file: Path | None = None
-    servers: Mapping[str, ServerSettings] = field(default_factory=dict)
-    operators: tuple[str, ...] = ()
+    values: Annotated[
+        Mapping[str, Mapping[str, str]],
+        Key(
+            dict[str, _Values],
+            '{payments = {API_URL = "http://payments-mock.shop"}}',
+            "The values of Secrets and ConfigMaps whose content is not in the manifests, by name or"
+            ' `"NAMESPACE/NAME"`.',
+            parse=_values_by_object,
+        ),
+    ] = {}
+    env_file: Annotated[
+        Path | None,
+        Key(
+            Text,
+            '".env.test"',
+            "A file with values for all other such keys, by the name of the key or of the variable that reads it.",
+            parse=_path,
+        ),
+    ] = None
+    servers: Annotated[
+        Mapping[str, ServerSettings],
+        Key(
+            dict[str, ServerSettings],
+            '{DB_HOST = {kind = "mariadb"}}',
+            "The servers outside the cluster, each by its host name or by a variable that has its address.",
+            parse=_servers,
+        ),
+    ] = {}
+    operators: Annotated[
+        tuple[str, ...],
+        Key(
+            list[_Operator],
+            '["cert-manager"]',
+            f"Operators to compile although no workload needs them: {', '.join(OPTIONAL_OPERATORS)}.",
+            parse=_operators,
+        ),
+    ] = ()
 
     def require_kinds(self, kinds: Sequence[str]) -> None:
         """Raises BadInput for a server of any other."""
@@ -118,21 +130,17 @@ class SupplySettings:
 
 def parse_supply(given: object, where: KeyPath) -> SupplySettings:
     """Raises BadInput."""
-    table = where.table(given, SUPPLY_KEYS)
-    values = where.at("values").table(table.get("values", {}))
-    servers = where.at("servers").table(table.get("servers", {}))
-    return SupplySettings(
-        values={name: _values(entry, where.at("values").at(name)) for name, entry in values.items()},
-        env_file=_path(table["env_file"], where.at("env_file")) if "env_file" in table else None,
-        servers={name: _server(entry, where.at("servers").at(name)) for name, entry in servers.items()},
-        operators=_operators(table.get("operators", []), where.at("operators")),
-    )
+    return SupplySettings(**read_fields(SupplySettings, given, where))
 
 
 def _operators(given: object, where: KeyPath) -> tuple[str, ...]:
-    if not isinstance(given, list) or any(name not in OPTIONAL_OPERATORS for name in given):
+    if not isinstance(given, list) or not is_valid(given, list[_Operator]):
         raise where.error(f"cannot be {given!r}", f"a list with {' or '.join(OPTIONAL_OPERATORS)}")
     return tuple(given)
+
+
+def _values_by_object(given: object, where: KeyPath) -> dict[str, dict[str, str]]:
+    return {name: _values(entry, where.at(name)) for name, entry in where.table(given).items()}
 
 
 def _values(given: object, where: KeyPath) -> dict[str, str]:
@@ -145,19 +153,28 @@ def _values(given: object, where: KeyPath) -> dict[str, str]:
     return values
 
 
-def _server(given: object, where: KeyPath) -> ServerSettings:
-    table = dict(where.table(given, server_keys(())))
-    if not _SERVER_NAME.fullmatch(str(where.keys[-1])):
-        raise where.error("is neither a host name nor a variable", '[supply.servers."db.example.com"]')
-    for key, value in table.items():
-        if key != "kind" and not _BESIDE_THE_KIND[key].admits(value):
-            wanted = f"{key} = {_BESIDE_THE_KIND[key].example}"
-            raise where.at(key).error("is not a string" if key == "password" else f"cannot be {value!r}", wanted)
-    if "kind" in table:
-        table |= {"kind": str(table["kind"]), "kind_error": where.at("kind").error(f"cannot be {table['kind']!r}").what}
-    if "load" in table:
-        table["load"] = _path(table["load"], where.at("load"))
-    return ServerSettings(place=where.place, **table)
+def _servers(given: object, where: KeyPath) -> dict[str, ServerSettings]:
+    servers = {}
+    for name, entry in where.table(given).items():
+        place = where.at(name)
+        fields = read_fields(ServerSettings, entry, place)
+        if not _SERVER_NAME.fullmatch(name):
+            raise place.error("is neither a host name nor a variable", '[supply.servers."db.example.com"]')
+        if "kind" in entry:
+            fields["kind_error"] = place.at("kind").error(f"cannot be {entry['kind']!r}").what
+        servers[name] = ServerSettings(place=place.place, **fields)
+    return servers
+
+
+def _kind(given: object, _where: KeyPath) -> str:
+    """Accepts any value: ``require_kinds`` rejects a wrong one."""
+    return str(given)
+
+
+def _password(given: object, where: KeyPath) -> str:
+    if not is_valid(given, str):
+        raise where.error("is not a string", f"password = {keys_of(ServerSettings)['password'].example}")
+    return str(given)
 
 
 def _path(given: object, where: KeyPath) -> Path:

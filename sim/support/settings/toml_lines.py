@@ -2,31 +2,46 @@
 
 from __future__ import annotations
 
-import difflib
 import os
 import re
-from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field, replace
+from collections.abc import Collection
 from itertools import islice
 from pathlib import Path
 from typing import Any
 
+from msgspec import Struct
+
 from sim.errors import BadInput
-from sim.support.settings.keys import Key
 
 _ENTRY = re.compile(r"^[ \t]*(\[\[|\{)", re.MULTILINE)
 
 
-@dataclass(frozen=True, slots=True)
-class KeyPath:
+def closest(name: str, known: Collection[str]) -> str | None:
+    """Returns the known name that a misspelt one probably means."""
+    import difflib  # noqa: PLC0415 - every command reads the settings, and few find a mistake
+
+    matches = difflib.get_close_matches(name, known, n=1)
+    return matches[0] if matches else None
+
+
+def suggested(name: str, known: Collection[str]) -> str:
+    """Returns the closest of the known names, or else all of them."""
+    return closest(name, known) or ", ".join(known)
+
+
+class KeyPath(Struct, frozen=True):
     """A key of a settings file, for messages. ``text`` is that of the whole file."""
 
     file: Path
-    text: str = field(repr=False)
+    text: str
     keys: tuple[str | int, ...] = ()
 
+    def __repr__(self) -> str:
+        """Without the text, which may have passwords."""
+        return f"KeyPath({self.file}, {self.keys})"
+
     def at(self, key: str | int) -> KeyPath:
-        return replace(self, keys=(*self.keys, key))
+        return KeyPath(self.file, self.text, (*self.keys, key))
 
     @property
     def place(self) -> str:
@@ -54,21 +69,10 @@ class KeyPath:
             raise self.error("is not a table", "sim docs sim-toml")
         for key, value in given.items():
             if keys and key not in keys:
-                near = ", ".join(difflib.get_close_matches(key, keys, n=1) or keys)
+                near = suggested(key, keys)
                 hint = "; a name with dots needs quotes" if isinstance(value, dict) else ""
                 raise self.at(key).error("is not a setting", f"{near}{hint}")
         return given
-
-    def checked(self, given: object, keys: Mapping[str, Key], required: Collection[str] = ()) -> dict[str, Any]:
-        """Returns the table if each value fits its key. Those of Helm may have passwords, and are not quoted."""
-        table = self.table(given, keys)
-        for key in (key for key in required if key not in table):
-            raise self.error(f"has no {key}", f"{key} = {keys[key].example}")
-        for key, value in table.items():
-            if not (isinstance(value, list) if key == "releases" else keys[key].admits(value)):
-                what = "has the wrong type" if key in {"set", "releases"} else f"cannot be {value!r}"
-                raise self.at(key).error(what, f"{key} = {keys[key].example}")
-        return table
 
     def beside(self, path: str) -> Path:
         """Returns a path of the file as one that is usable from the current folder."""

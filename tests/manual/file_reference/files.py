@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from sim.support.settings.keys import Schema
+from tests.manual.file_reference.key_schemas import Schema
 from tests.manual.file_reference.settings import accepted_page, accepted_schema, project_page, project_schema
 from tests.manual.file_reference.topology_page import topology_page
 from tests.manual.file_reference.topology_schema import topology_schema

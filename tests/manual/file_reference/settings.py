@@ -2,22 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import replace
-
+from sim.acceptance import Acceptance
 from sim.checks.run_rules import GIVEN_UP, UNTESTED
-from sim.servers.stores import SUPPLIED_KINDS
-from sim.support.settings.accepted_keys import ENTRY_KEYS
-from sim.support.settings.deployments import DEPLOYMENT_KEYS, RELEASE_KEYS
-from sim.support.settings.image_build import BUILD_KEYS
-from sim.support.settings.journeys import COMMAND_KEYS, JOURNEY_KEYS, REQUEST_KEYS
-from sim.support.settings.keys import TEXT, Key, Schema, table_of
-from sim.support.settings.load_settings import LOAD_KEYS
-from sim.support.settings.objectives import OBJECTIVE_KEYS
-from sim.support.settings.project import SETTINGS
-from sim.support.settings.supply_settings import SUPPLY_KEYS, server_keys
-from sim.support.settings.syncs import SYNC_KEYS
-from sim.support.settings.target_settings import POOL_KEYS, TARGET_KEYS
+from sim.support.settings.deployments import HelmRelease, NamedDeployment
+from sim.support.settings.image_build import Build
+from sim.support.settings.journeys import Command, Journey, Request
+from sim.support.settings.keys import Text
+from sim.support.settings.load_settings import LoadSettings
+from sim.support.settings.objectives import Objective
+from sim.support.settings.project import Project
+from sim.support.settings.supply_settings import ServerSettings, SupplySettings
+from sim.support.settings.syncs import Sync
+from sim.support.settings.target_settings import PoolTable, TargetSettings
+from tests.manual.file_reference.key_schemas import Schema, documented_keys, schema_of
 
 
 def project_page(editor: str) -> str:
@@ -34,56 +31,56 @@ If the current folder has no settings, `sim verify PATH` takes `build`, `objecti
 `target` from the settings in or above PATH. It never takes `pull` or `trusted_provisioners` from there.
 
 ## Keys
-{_table(SETTINGS)}
+{_table(Project)}
 
 ## An entry of `deployments`
 See [Name your deployment](../guides/deployments.md).
 
-{_table(DEPLOYMENT_KEYS)}
+{_table(NamedDeployment)}
 
 ## A Helm release of a deployment
-{_table(RELEASE_KEYS)}
+{_table(HelmRelease)}
 
 ## `target` as a table
 See [The target cluster](target.md).
 
-{_table(TARGET_KEYS)}
+{_table(TargetSettings)}
 
 ## A node pool of a target
-{_table(POOL_KEYS)}
+{_table(PoolTable)}
 
 ## An entry of `build`
-{_table(BUILD_KEYS)}
+{_table(Build)}
 
 ## An entry of `sync`
-{_table(SYNC_KEYS)}
+{_table(Sync)}
 
 ## An entry of `objectives`
-{_table(OBJECTIVE_KEYS)}
+{_table(Objective)}
 
 ## `load`
-{_table(LOAD_KEYS)}
+{_table(LoadSettings)}
 
 ## An entry of `journeys`
-{_table(JOURNEY_KEYS)}
+{_table(Journey)}
 
 ## A request of a journey
 Its texts may use `{{id}}`, `{{answer}}`, `{{answer.FIELD}}` and `{{secret.NAME/KEY}}`:
 see [Journeys](../guides/journeys.md).
 
-{_table(REQUEST_KEYS)}
+{_table(Request)}
 
 A step of `setup` may be a command instead:
 
-{_table(COMMAND_KEYS)}
+{_table(Command)}
 
 ## The table `supply`
 Its files must be in or below the folder of the settings. See [Your images and dependencies](../guides/outside.md).
 
-{_table(SUPPLY_KEYS)}
+{_table(SupplySettings)}
 
 ## An entry of `supply.servers`
-{_table(server_keys(SUPPLIED_KINDS))}
+{_table(ServerSettings)}
 
 {editor}
 The same line works in `pyproject.toml`, but replaces the schema that your editor would use for the rest of that file.
@@ -92,14 +89,12 @@ The same line works in `pyproject.toml`, but replaces the schema that your edito
 
 def project_schema() -> Schema:
     """Where there is a ``[tool.sim]``, sim ignores the rest of the file."""
-    servers = {"type": "object", "additionalProperties": table_of(server_keys(SUPPLIED_KINDS))}
-    supply = table_of({**SUPPLY_KEYS, "servers": replace(SUPPLY_KEYS["servers"], schema=servers)})
-    settings = table_of({**SETTINGS, "supply": replace(SETTINGS["supply"], schema=supply)})
+    settings = schema_of(Project)
     return {
         "type": "object",
         "properties": {**settings["properties"], "tool": {"type": "object", "properties": {"sim": settings}}},
         "if": {"required": ["tool"], "properties": {"tool": {"required": ["sim"]}}},
-        "else": {"properties": {key: {} for key in SETTINGS}, "additionalProperties": False},
+        "else": {"properties": {key: {} for key in settings["properties"]}, "additionalProperties": False},
     }
 
 
@@ -130,7 +125,7 @@ The last screen prints the entry, and you add the reason. An entry for a rule th
 ```
 
 ## The keys of an entry
-{_table(ENTRY_KEYS)}
+{_table(Acceptance)}
 
 ## The rules of sim run
 | rule | `subject` | accepts |
@@ -161,12 +156,12 @@ def accepted_schema() -> Schema:
     """An empty file accepts nothing."""
 
     def has(key: str) -> Schema:
-        return {"required": [key], "properties": {key: TEXT}}
+        return {"required": [key], "properties": {key: schema_of(Text)}}
 
-    entry = {**table_of(ENTRY_KEYS), "allOf": [has("reason")], "oneOf": [has("cause"), has("rule")]}
+    entry = {**schema_of(Acceptance), "allOf": [has("reason")], "oneOf": [has("cause"), has("rule")]}
     return {"type": ["array", "null"], "items": entry}
 
 
-def _table(keys: Mapping[str, Key]) -> str:
-    rows = (f"| `{name}` | `{key.example}` | {key.description} |" for name, key in keys.items())
+def _table(table: type) -> str:
+    rows = (f"| `{name}` | `{key.example}` | {key.description} |" for name, key in documented_keys(table).items())
     return "\n".join(("| key | example | meaning |", "| --- | --- | --- |", *rows))

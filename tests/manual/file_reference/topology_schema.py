@@ -12,11 +12,11 @@ from typing import Annotated, Any, Literal, Union, get_args, get_origin
 from pydantic.fields import FieldInfo
 
 from sim.support import quantities
-from sim.support.settings.keys import Schema, described
 from sim.topology.extending import BASES, EXTENDS, EXTENDS_DESCRIPTION
 from sim.topology.fields import Frozen
 from sim.topology.model import Topology
 from sim.topology.program import Text
+from tests.manual.file_reference.key_schemas import Schema, described
 
 # By the function that reads the value. "patternErrorMessage" is what an editor shows in place of the pattern.
 _NOTATIONS: Mapping[Any, Schema] = {

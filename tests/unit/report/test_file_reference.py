@@ -17,12 +17,12 @@ import pytest
 from jsonschema import Draft7Validator
 from ruamel.yaml import YAML
 
-from sim.acceptance import parse_acceptances
+from sim.acceptance import Acceptance, parse_acceptances
 from sim.errors import BadInput
-from sim.support.settings.accepted_keys import ENTRY_KEYS
-from sim.support.settings.image_build import BUILD_KEYS
-from sim.support.settings.objectives import OBJECTIVE_KEYS, Objective
-from sim.support.settings.project import SETTINGS, Project, find_project
+from sim.support.settings.image_build import Build
+from sim.support.settings.keys import keys_of
+from sim.support.settings.objectives import Objective
+from sim.support.settings.project import Project, find_project
 from sim.topology.load import parse_topology, same_platform, topology_text
 from tests.manual.file_reference.files import ACCEPTED, PROJECT, TOPOLOGY, reference_files
 from tests.unit.samples.own_programs import EVERY_FIELD, HEAD
@@ -86,8 +86,8 @@ def test_schema_is_valid_and_installed_with_the_manual(name: str) -> None:
 
 
 def test_every_setting_of_a_project_is_described() -> None:
-    assert {each.name for each in fields(Project)} - {"file"} == SETTINGS.keys()
-    assert {each.name for each in fields(Objective)} == OBJECTIVE_KEYS.keys()
+    assert set(Project.__struct_fields__) - {"file"} == keys_of(Project).keys()
+    assert {each.name for each in fields(Objective)} == keys_of(Objective).keys()
 
 
 def test_topologies_of_the_repository_and_of_releases_are_valid() -> None:
@@ -170,8 +170,8 @@ def _assigned(keys: dict[str, Any], separator: str = "\n", sign: str = " = ") ->
     ("text", "is_valid"),
     [
         ("", True),
-        (_assigned(SETTINGS), True),
-        (f"[build.web]\n{_assigned(BUILD_KEYS)}\n[objectives.'*']\n{_assigned(OBJECTIVE_KEYS)}", True),
+        (_assigned(keys_of(Project)), True),
+        (f"[build.web]\n{_assigned(keys_of(Build))}\n[objectives.'*']\n{_assigned(keys_of(Objective))}", True),
         ("[project]\nname = 'shop'\n[tool.other]\nx = 1\n[tool.sim]\npull = true", True),
         ("[tool.sim]\npul = true", False),
         ("pul = true", False),
@@ -182,6 +182,8 @@ def _assigned(keys: dict[str, Any], separator: str = "\n", sign: str = " = ") ->
         ("urls = ['https://web.shop']", False),
         ("build = {web = {contxt = '.'}}", False),
         ("build = {web = {args = {PHP = 8}}}", False),
+        ("build = {web = 3}", False),
+        ("ports = {gateway = true}", False),
         ("objectives = {db = {rate_per_s = 50}}", False),
         ("objectives = {db = {p99_ms = 50, rate_per_s = 2}}", False),
     ],
@@ -209,7 +211,11 @@ def test_accepted_findings_of_the_repository_are_valid() -> None:
     [
         ("# none yet", True),
         *(
-            ("- " + _assigned({name: key for name, key in ENTRY_KEYS.items() if name != other}, "\n  ", ": "), True)
+            (
+                "- "
+                + _assigned({name: key for name, key in keys_of(Acceptance).items() if name != other}, "\n  ", ": "),
+                True,
+            )
             for other in ("rule", "cause")
         ),
         ("- {rule: a, cause: null, reason: b, until: null}", True),

@@ -32,7 +32,14 @@ def test_settings_are_found_from_a_folder_below(name: str, head: str, monkeypatc
     Path("src").mkdir()
     Path("src/pyproject.toml").write_text("[tool.other]\nbroken =")
     monkeypatch.chdir("src")
-    assert find_project() == Project(file, Path("../t.yaml"), "shop", ("orders",), {"gateway": 8080}, (Path("../k8s"),))
+    assert find_project() == Project(
+        file,
+        topology=Path("../t.yaml"),
+        stack="shop",
+        services=("orders",),
+        ports={"gateway": 8080},
+        verify=(Path("../k8s"),),
+    )
 
 
 def test_urls_are_kept_as_they_are_written() -> None:
