@@ -6,27 +6,13 @@ An undeclared code page is never guessed: the same byte is a different letter in
 from __future__ import annotations
 
 import codecs
+import json
 import re
 
-# Longest first: UTF-32's byte order mark begins with UTF-16's.
-_BYTE_ORDER_MARKS = (
-    (codecs.BOM_UTF32_LE, "utf-32"),
-    (codecs.BOM_UTF32_BE, "utf-32"),
-    (codecs.BOM_UTF8, "utf-8-sig"),
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
-)
-# Without a byte order mark, the encoding of YAML (1.2, section 5.2) and JSON files follows from their first character,
-# which is ASCII.
-_ZERO_PATTERNS = (
-    (re.compile(rb"\0\0\0[\t\n\r -~]"), "utf-32-be"),
-    (re.compile(rb"[\t\n\r -~]\0\0\0"), "utf-32-le"),
-    (re.compile(rb"\0[\t\n\r -~]"), "utf-16-be"),
-    (re.compile(rb"[\t\n\r -~]\0"), "utf-16-le"),
-)
 # The forms that Python, Emacs and Vim accept: "coding: latin-1", "-*- coding: cp1252 -*-", "fileencoding=cp1252".
 _DECLARED = re.compile(rb"\A(?:[^\r\n]*(?:\r\n|\r|\n))?[ \t]*#[^\r\n]*?coding[:=][ \t]*([-\w.]+)")
 _ASCII = bytes(range(0x20, 0x7F))
+_TEXT_START = "\t\n\r" + _ASCII.decode()
 _SHOWN_WIDTH = 40
 
 
@@ -43,7 +29,7 @@ class UndecodableError(Exception):
 
 def decode_text(content: bytes) -> str:
     """Raises UndecodableError for binary data, and for text whose encoding could only be guessed."""
-    encoding = _marked(content) or _by_zeros(content)
+    encoding = _unicode_encoding(content)
     if encoding is None and b"\0" in content:
         raise UndecodableError(1, 1, f"a binary file (a zero byte at offset {content.index(0)})", "name a text file")
     declared = _declared(content) if encoding is None else None
@@ -55,12 +41,17 @@ def decode_text(content: bytes) -> str:
         raise _undecodable(content, error, encoding or "utf-8") from error
 
 
-def _marked(content: bytes) -> str | None:
-    return next((encoding for mark, encoding in _BYTE_ORDER_MARKS if content.startswith(mark)), None)
+def _unicode_encoding(content: bytes) -> str | None:
+    """The encoding that a byte order mark names, or that the zero bytes of the first character show.
 
-
-def _by_zeros(content: bytes) -> str | None:
-    return next((encoding for pattern, encoding in _ZERO_PATTERNS if pattern.match(content)), None)
+    Without a mark, that character must be ASCII, as in JSON and YAML (1.2, section 5.2), or the file is binary.
+    """
+    encoding = json.detect_encoding(content)
+    if encoding == "utf-8":
+        return None
+    is_marked = not encoding.endswith(("-be", "-le"))
+    first = content[:4].decode(encoding, errors="replace")[:1]
+    return encoding if is_marked or first in _TEXT_START else None
 
 
 def _declared(content: bytes) -> str | None:
