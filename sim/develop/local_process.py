@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import glob
 import secrets
 import tempfile
@@ -28,6 +27,7 @@ from sim.stacks.development.local_service import LocalProgramSettings, free_port
 from sim.stacks.development.tunnels import open_tunnels
 from sim.stacks.saved import state
 from sim.stacks.undo import UndoStep
+from sim.support.locks import try_lock_file
 from sim.topology.plan.model import ServerSpec
 from sim.verify.cluster.view import CONTROLLERS
 
@@ -94,9 +94,7 @@ def _claim_port(stack: ManifestStack, inside: int, undo: ExitStack) -> int:
     The process of another ``sim dev`` may not listen yet, so a lock decides between the two.
     """
     claim = undo.enter_context((state.folder(stack.id) / f"dev-port-{inside}.lock").open("w"))
-    try:
-        fcntl.flock(claim, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except BlockingIOError:
+    if not try_lock_file(claim):
         return free_port()
     return free_port(inside)
 

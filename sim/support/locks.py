@@ -1,16 +1,36 @@
-"""File locks between test processes; the kernel releases them when a process ends, even if it is killed."""
+"""File locks between processes; the kernel releases them when a process ends, even if it is killed."""
 
 from __future__ import annotations
 
 import fcntl
 import os
 from pathlib import Path
-from typing import TextIO
+from typing import IO, Any, TextIO
 
 from sim.clock import SystemClock
 from sim.support.waiting import poll
 
 _POLL_S = 0.05
+
+
+def try_lock_file(file: IO[Any], *, shared: bool = False) -> bool:
+    """Locks an open file until it is closed. False while another process has the lock."""
+    try:
+        fcntl.flock(file, (fcntl.LOCK_SH if shared else fcntl.LOCK_EX) | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True
+
+
+def wait_for_lock(path: Path, *, shared: bool = False) -> TextIO:
+    """The locked file, to be closed by the caller. Waits without a deadline. Raises OSError without its folder."""
+    file = path.open("a")
+    try:
+        fcntl.flock(file, fcntl.LOCK_SH if shared else fcntl.LOCK_EX)
+    except BaseException:
+        file.close()
+        raise
+    return file
 
 
 def try_lock(path: Path, *, shared: bool = False, create: bool = True) -> TextIO | None:
@@ -25,8 +45,7 @@ def try_lock(path: Path, *, shared: bool = False, create: bool = True) -> TextIO
     except FileNotFoundError:  # or its folder was removed in the same instant
         return None
     try:
-        fcntl.flock(file, (fcntl.LOCK_SH if shared else fcntl.LOCK_EX) | fcntl.LOCK_NB)
-        if os.path.samestat(os.fstat(file.fileno()), path.stat()):
+        if try_lock_file(file, shared=shared) and os.path.samestat(os.fstat(file.fileno()), path.stat()):
             return file
     except OSError:
         pass

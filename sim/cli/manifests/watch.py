@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import os
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -28,6 +27,7 @@ from sim.manifests.read.streams import is_pipe
 from sim.report.printable import one_line, printable
 from sim.stacks.saved import cluster_state, state
 from sim.support.file_watcher import FileWatcher, with_content
+from sim.support.locks import try_lock_file
 from sim.support.waiting import poll
 from sim.support.wording import counted, some
 from sim.verify.images import compose_files_near, images_of, paired_builds, paired_syncs
@@ -90,10 +90,8 @@ class _Watch:
 
     def _lock(self) -> None:
         lock = self._held.enter_context((state.folder(self._name) / "watch.lock").open("w"))
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise BadInput(f"Stack {self._name} is being watched already.", next_step="end that first") from None
+        if not try_lock_file(lock):
+            raise BadInput(f"Stack {self._name} is being watched already.", next_step="end that first")
 
     def _react(self, work: Work) -> None:
         began_s = time.monotonic()

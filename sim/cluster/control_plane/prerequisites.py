@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import random
 import socket
 from collections.abc import Callable, Mapping, Sequence
@@ -14,6 +13,7 @@ from sim.engine.images.ensure import ensure_images, resolve_present
 from sim.engine.images.processor import machine
 from sim.errors import RigError, SimError
 from sim.support.conda_forge import cache_folder
+from sim.support.locks import wait_for_lock
 from sim.topology.plan.model import LOOPBACK
 from sim.topology.resolved_image import ResolvedImage
 
@@ -68,8 +68,7 @@ def cluster_images(
         return present
     cache_folder().mkdir(parents=True, exist_ok=True)
     # Of two clusters that start at once, the second waits and finds the image.
-    with (cache_folder() / f"{COMPONENT}.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with wait_for_lock(cache_folder() / f"{COMPONENT}.lock"):
         return {**present, **ensure_images(missing, say=say, client=client)}
 
 

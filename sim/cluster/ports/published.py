@@ -6,7 +6,6 @@ to a pod: no process of sim's copies the data. When all are given out, a larger 
 
 from __future__ import annotations
 
-import fcntl
 import json
 from collections.abc import Sequence
 
@@ -21,6 +20,7 @@ from sim.engine.container.exec_stream import stream_command
 from sim.engine.images.recipe import short_key
 from sim.errors import RigError
 from sim.servers.endpoint import Endpoint
+from sim.support.locks import wait_for_lock
 from sim.topology.plan.model import LOOPBACK
 
 _SIZES = dict(zip(PORT_HOSTS, (8, 40, 80, 256), strict=True))
@@ -47,8 +47,7 @@ def published_endpoints(client: docker.DockerClient, cluster: Cluster, targets: 
         return list(targets)
     file = cluster.folder / "ports.json"
     try:
-        with file.with_suffix(".lock").open("w") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
+        with wait_for_lock(file.with_suffix(".lock")):
             saved = json.loads(file.read_text()) if file.exists() else {"slots": {}, "applied": {}}
             slots = with_slots_for(saved["slots"], targets)
             wanted = [_SLOTS[slots[str(target)]] for target in targets]

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import hashlib
 import io
 import json
@@ -14,7 +13,6 @@ import re
 import tarfile
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any
 
@@ -24,6 +22,7 @@ from sim.engine.connection import engine_message
 from sim.engine.images.leftovers import task_labels
 from sim.errors import RigError
 from sim.support.conda_forge import cache_folder
+from sim.support.locks import try_lock_file, wait_for_lock
 
 if TYPE_CHECKING:
     import docker
@@ -49,7 +48,8 @@ def exported(client: docker.DockerClient, image_id: str) -> str:
     try:
         if not note.is_file():
             _remove_unused(client)
-            with _locked("blobs", fcntl.LOCK_SH), _locked(note.name[:2], fcntl.LOCK_EX):
+            locks = _folder("locks")
+            with wait_for_lock(locks / "blobs", shared=True), wait_for_lock(locks / note.name[:2]):
                 if not note.is_file():
                     draft = note.with_suffix(".new")
                     draft.write_text(_export(client, image_id))
@@ -67,13 +67,6 @@ def _folder(name: str) -> Path:
     folder = cache_folder() / "layers" / name
     folder.mkdir(parents=True, exist_ok=True, mode=0o700)  # a user's image may have secrets
     return folder
-
-
-@contextmanager
-def _locked(name: str, kind: int) -> Iterator[None]:
-    with (_folder("locks") / name).open("w") as file:
-        fcntl.flock(file, kind)
-        yield
 
 
 def _export(client: docker.DockerClient, image_id: str) -> str:
@@ -159,18 +152,17 @@ def _descriptor(digest: str, media_type: str) -> dict[str, Any]:
 
 def _remove_unused(client: docker.DockerClient) -> None:
     """Left to the next export while another is under way."""
-    try:
-        with _locked("blobs", fcntl.LOCK_EX | fcntl.LOCK_NB):
-            present = {image.removeprefix("sha256:") for image in client.api.images(quiet=True)}
-            used: set[Path] = set()
-            for note in _folder("images").iterdir():
-                manifest = blob_path(note.read_text()) if note.name in present else None
-                if manifest is None:
-                    note.unlink()
-                    continue
-                parts = json.loads(manifest.read_bytes())
-                used |= {manifest, *(_path(part["digest"]) for part in (parts["config"], *parts["layers"]))}
-            for blob in set(_folder("blobs").iterdir()) - used:
-                blob.unlink()
-    except BlockingIOError:
-        return
+    with (_folder("locks") / "blobs").open("a") as lock:
+        if not try_lock_file(lock):
+            return
+        present = {image.removeprefix("sha256:") for image in client.api.images(quiet=True)}
+        used: set[Path] = set()
+        for note in _folder("images").iterdir():
+            manifest = blob_path(note.read_text()) if note.name in present else None
+            if manifest is None:
+                note.unlink()
+                continue
+            parts = json.loads(manifest.read_bytes())
+            used |= {manifest, *(_path(part["digest"]) for part in (parts["config"], *parts["layers"]))}
+        for blob in set(_folder("blobs").iterdir()) - used:
+            blob.unlink()

@@ -5,7 +5,6 @@ Each engine has a folder. The tunnel's process locks ``running``, and each user 
 
 from __future__ import annotations
 
-import fcntl
 import hashlib
 import json
 import socket
@@ -20,6 +19,7 @@ from typing import IO
 
 from sim.clock import SystemClock
 from sim.errors import RigError
+from sim.support.locks import try_lock_file, wait_for_lock
 from sim.support.pipes import child_environment
 from sim.support.state_folder import state_root
 from sim.support.waiting import poll
@@ -62,24 +62,20 @@ class Tunnel:
             (self.folder / "needed").unlink(missing_ok=True)
             _joined.pop(self, None)
 
-    def try_to_lock(self, name: str, how: int = fcntl.LOCK_EX) -> IO[str] | None:
+    def try_to_lock(self, name: str, *, shared: bool = False) -> IO[str] | None:
         """The lock lasts until the file is closed."""
         file = (self.folder / name).open("a")
-        try:
-            fcntl.flock(file, how | fcntl.LOCK_NB)
-        except BlockingIOError:
+        if not try_lock_file(file, shared=shared):
             file.close()
             return None
         return file
 
     def lock_as_running(self) -> IO[str]:
         """Waits, since whoever asks whether it runs holds that lock for a moment."""
-        file = (self.folder / "running").open("a")
-        fcntl.flock(file, fcntl.LOCK_EX)
-        return file
+        return wait_for_lock(self.folder / "running")
 
     def is_running(self) -> bool:
-        if unused := self.try_to_lock("running", fcntl.LOCK_SH):
+        if unused := self.try_to_lock("running", shared=True):
             unused.close()
         return unused is None
 
@@ -98,10 +94,8 @@ class Tunnel:
         """Starts it unless it runs, and keeps it running for as long as this process does. Raises RigError."""
         with _joining:
             if self not in _joined:
-                _joined[self] = (self.folder / "users").open("a")
-                fcntl.flock(_joined[self], fcntl.LOCK_SH)
-            with (self.folder / "starting").open("a") as starting:
-                fcntl.flock(starting, fcntl.LOCK_EX)
+                _joined[self] = wait_for_lock(self.folder / "users", shared=True)
+            with wait_for_lock(self.folder / "starting"):
                 if not self.is_running():
                     self._start()
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import os
 import threading
 import time
@@ -13,6 +12,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from sim.stacks.saved import state
+from sim.support.locks import try_lock_file, wait_for_lock
 
 _CHUNK_BYTES = 1 << 16
 _MOST_BYTES = 10 * 2**20
@@ -36,10 +36,9 @@ def is_written(file: Path) -> bool:
     """Whether a program runs whose output goes there."""
     try:
         with file.open("rb") as log:
-            fcntl.flock(log, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except OSError as error:
-        return isinstance(error, BlockingIOError)
-    return False
+            return not try_lock_file(log)
+    except OSError:
+        return False
 
 
 def follow_output(file: Path) -> Iterator[bytes]:
@@ -63,8 +62,7 @@ def copied_to(file: Path, shown_on: int) -> Iterator[int]:
     """
     source, given = os.openpty() if os.isatty(shown_on) else os.pipe()
     copier = threading.Thread(target=_copy, args=(source, shown_on, file), name="program's output", daemon=True)
-    with file.open("ab") as log:
-        fcntl.flock(log, fcntl.LOCK_SH)
+    with wait_for_lock(file, shared=True):
         copier.start()
         try:
             yield given

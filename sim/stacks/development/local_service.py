@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import socket
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -18,6 +17,7 @@ from sim.stacks.development.guard import start_guard
 from sim.stacks.live_stack import LiveStack
 from sim.stacks.saved import active_faults, state
 from sim.stacks.undo import ActiveFault, UndoStep
+from sim.support.locks import try_lock_file
 from sim.support.pipes import close_pipes
 from sim.support.waiting import poll
 from sim.topology.plan.model import LOOPBACK, ServerSpec
@@ -54,13 +54,11 @@ def reserved(stack: LiveStack, pods: Sequence[ServerSpec]) -> Iterator[None]:
     """Admits one ``sim dev`` for these pods, and heals them if it is killed. Raises BadInput for a second."""
     names = [pod.name for pod in pods]
     with (state.folder(stack.id) / f"dev-{pods[0].app}.lock").open("w") as lock:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
+        if not try_lock_file(lock):
             raise BadInput(
                 f"Another sim dev stands in for {pods[0].app}, or is still restoring its pods.",
                 next_step="end it with Ctrl-C in its terminal",
-            ) from None
+            )
         for name in names:  # a reboot ends the guard, too
             _restore(stack, name)
         # The guard inherits the lock, so that it cannot heal the pods under the next sim dev.
