@@ -14,6 +14,7 @@ from sim.engine import labels
 from sim.engine.images.server_versions import ServerVersions
 from sim.errors import BadInput, RigError
 from sim.stacks.saved import cluster_state, state
+from sim.support.whole_files import replace_file
 from sim.topology.plan.model import LOOPBACK
 
 DEFAULT_ID = "cluster"
@@ -106,9 +107,7 @@ _SAVED = TypeAdapter(Cluster)
 
 def save_cluster(cluster: Cluster) -> None:
     """Write atomically."""
-    draft = cluster.folder / "cluster.json.new"
-    draft.write_bytes(_SAVED.dump_json(cluster))
-    draft.replace(cluster_state.saved_file(cluster.id))
+    replace_file(cluster_state.saved_file(cluster.id), _SAVED.dump_json(cluster))
 
 
 def load_cluster(cluster_id: str) -> Cluster:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import heapq
 import json
-import os
 import time
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
@@ -29,6 +28,7 @@ from sim.servers.endpoint import Endpoint
 from sim.servers.listening import why_not_listening
 from sim.stacks.termination import LONGEST_WAIT_S
 from sim.support.waiting import poll
+from sim.support.whole_files import replace_file
 from sim.topology.plan.model import Plan, ServerSpec
 from sim.verify.cluster.rollout import prompt_kubelet, revision_of
 from sim.verify.cluster.view import controller_of, owner_of
@@ -52,9 +52,7 @@ class WorkloadPods(ServerPods):
             self._pods = assign_pods(self._workloads, self._api.items(PODS), before)
             self._seen_s = dict.fromkeys(self._pods, time.monotonic())
             if (now := {name: uid_of(pod) for name, pod in self._pods.items()}) != before:
-                draft = self._file.with_suffix(f".{os.getpid()}")
-                draft.write_text(json.dumps(now))
-                draft.replace(self._file)
+                replace_file(self._file, json.dumps(now).encode())
             return self._pods
 
 

@@ -18,6 +18,7 @@ from sim.stacks.saved import state
 from sim.support.generated import GENERATED_VALUES
 from sim.support.object_id import ObjectId
 from sim.support.plain import walk
+from sim.support.whole_files import replace_file
 from sim.verify.context import Verification
 from sim.verify.deployment.reuse import Earlier
 
@@ -38,10 +39,7 @@ def settle_values(context: Verification, earlier: Earlier, read_again: Callable[
     has_sims_values = not earlier.objects or (bool(saved) and saved.items() <= GENERATED_VALUES.items())
     if has_sims_values:
         generated_password()  # so that the file is never empty
-        draft = state.folder(stack_id) / f"{GENERATED_FILE}.new"
-        draft.touch(mode=0o600)
-        draft.write_text(json.dumps(GENERATED_VALUES))
-        draft.replace(draft.with_name(GENERATED_FILE))
+        replace_file(state.folder(stack_id) / GENERATED_FILE, json.dumps(GENERATED_VALUES).encode(), 0o600)
     for object_id, wanted in earlier.platform.applied.items():
         previous, first = earlier.objects.get(str(object_id), {}), written.get(object_id, {})
         is_secret = object_id.kind == "Secret"

@@ -20,6 +20,7 @@ from sim.manifests.discover.secrets import learn_objects
 from sim.stacks.saved import cluster_state, state
 from sim.support.object_id import ObjectId
 from sim.support.redaction import GATE
+from sim.support.whole_files import replace_file
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.sources import Sources
 
@@ -100,10 +101,7 @@ def with_earlier_versions(saved: SavedDeployment, earlier: SavedDeployment) -> S
 
 
 def save_deployment(stack_id: str, saved: SavedDeployment) -> None:
-    draft = state.folder(stack_id) / f"{_FILE}.new"
-    draft.touch(mode=0o600)
-    draft.write_bytes(_SAVED.dump_json(saved))
-    draft.replace(draft.with_name(_FILE))
+    replace_file(state.folder(stack_id) / _FILE, _SAVED.dump_json(saved), 0o600)
 
 
 def load_deployment(stack_id: str) -> SavedDeployment:

@@ -12,6 +12,7 @@ from sim.cluster.running import RunningCluster
 from sim.develop.generated_values import GENERATED_FILE
 from sim.develop.saved import SavedDeployment, load_deployment, save_deployment
 from sim.stacks.saved import checkpoints, cluster_state
+from sim.support.whole_files import replace_file
 
 
 def with_secrets(deployment: SavedDeployment, secrets: Sequence[Object]) -> SavedDeployment:
@@ -45,13 +46,8 @@ def _save_secrets(running: RunningCluster, secrets: Sequence[Object]) -> None:
     save_deployment(stack_id, with_secrets(load_deployment(stack_id), secrets))
     file.with_name(GENERATED_FILE).unlink(missing_ok=True)
     applied = json.loads(file.read_bytes())
-    draft = file.with_suffix(".new")
-    draft.write_text(
-        json.dumps(
-            {name: _with_values(body, namespace_of(body) or "default", secrets) for name, body in applied.items()}
-        )
-    )
-    draft.replace(file)
+    updated = {name: _with_values(body, namespace_of(body) or "default", secrets) for name, body in applied.items()}
+    replace_file(file, json.dumps(updated).encode())
 
 
 def _apply_secrets(running: RunningCluster, secrets: Sequence[Object]) -> None:

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import errno
 import os
-import secrets
 import stat
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
+from typing import BinaryIO
 
 _CANNOT_BE_REPLACED = frozenset({errno.EACCES, errno.EPERM, errno.EROFS, errno.EBUSY, errno.EXDEV})
 """The file is mounted by itself, or its folder is not ours to change."""
 
 
 def write_whole(path: Path, content: bytes, mode: int = 0o666) -> None:
-    """Follows a link, and keeps the mode and the owner of a file that exists. Raises OSError.
+    """Writes a user's file. Follows a link, and keeps the mode and the owner of one that exists. Raises OSError.
 
     A device, a pipe and a file that cannot be replaced are written in place.
     """
@@ -22,25 +24,51 @@ def write_whole(path: Path, content: bytes, mode: int = 0o666) -> None:
         path.write_bytes(content)
         return
     try:
-        _replace(Path(os.path.realpath(path)), content, mode)
+        _replace_keeping_owner(Path(os.path.realpath(path)), content, mode)
     except OSError as error:
         if error.errno not in _CANNOT_BE_REPLACED or not path.exists():
             raise
         path.write_bytes(content)
 
 
-def _replace(file: Path, content: bytes, mode: int) -> None:
+def replace_file(path: Path, content: bytes, mode: int = 0o666, *, durable: bool = False) -> None:
+    """Puts a new file with that mode in the place of one of sim's own. Raises OSError.
+
+    With ``durable``, the content is on the disk before it gets the name.
+    """
+    with _replacement(path, mode, durable=durable) as draft:
+        draft.write(content)
+
+
+def sync_to_disk(path: Path) -> None:
+    """Makes a file's content, or the names in a folder, outlast a power failure. Raises OSError."""
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def _replace_keeping_owner(file: Path, content: bytes, mode: int) -> None:
     earlier = file.stat() if file.exists() else None
-    draft = file.with_name(f".sim-{secrets.token_hex(4)}.part")
+    # If it were not durable, a power failure could leave neither content.
+    with _replacement(file, mode, durable=earlier is not None) as draft:
+        if earlier:
+            os.fchown(draft.fileno(), earlier.st_uid, earlier.st_gid)
+            os.fchmod(draft.fileno(), stat.S_IMODE(earlier.st_mode))
+        draft.write(content)
+
+
+@contextmanager
+def _replacement(path: Path, mode: int, *, durable: bool) -> Iterator[BinaryIO]:
+    """Opens a hidden file beside ``path``, and renames it to that if the block succeeds."""
+    draft = path.with_name(f".sim-{os.urandom(4).hex()}.part")
     try:
         with os.fdopen(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as opened:
-            if earlier:
-                os.fchown(opened.fileno(), earlier.st_uid, earlier.st_gid)
-                os.fchmod(opened.fileno(), stat.S_IMODE(earlier.st_mode))
-            opened.write(content)
+            yield opened
             opened.flush()
-            if earlier:  # or a power failure could leave neither content
+            if durable:
                 os.fsync(opened.fileno())
-        draft.replace(file)
+        draft.replace(path)
     finally:
         draft.unlink(missing_ok=True)

@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any, TextIO, TypedDict
 from sim.support.gated_output import gated_streams
 from sim.support.locks import lock, try_lock
 from sim.support.redaction import GATE
+from sim.support.whole_files import replace_file
 
 if TYPE_CHECKING:
     from sim.testing.platform import Platform
@@ -62,9 +63,7 @@ def load(folder: Path) -> KeeperRequest:
 
 def write(path: Path, document: dict[str, Any]) -> None:
     """Writes atomically."""
-    draft = path.with_suffix(".new")
-    draft.write_text(json.dumps(document))
-    draft.replace(path)
+    replace_file(path, json.dumps(document).encode())
 
 
 def main() -> None:

@@ -21,6 +21,7 @@ from sim.engine.images.recipe import short_key
 from sim.errors import RigError
 from sim.servers.endpoint import Endpoint
 from sim.support.locks import wait_for_lock
+from sim.support.whole_files import replace_file
 from sim.topology.plan.model import LOOPBACK
 
 _SIZES = dict(zip(PORT_HOSTS, (8, 40, 80, 256), strict=True))
@@ -53,8 +54,7 @@ def published_endpoints(client: docker.DockerClient, cluster: Cluster, targets: 
             wanted = [_SLOTS[slots[str(target)]] for target in targets]
             hosts = {host for host, _ in wanted}
             local = {host: _bring_up_to_date(client, cluster, host, slots, saved["applied"]) for host in hosts}
-            file.with_suffix(".new").write_text(json.dumps({**saved, "slots": slots}))
-            file.with_suffix(".new").replace(file)
+            replace_file(file, json.dumps({**saved, "slots": slots}).encode())
             return [Endpoint(LOOPBACK, local[host][port]) for host, port in wanted]
     except (DockerException, OSError, KeyError) as error:
         what = f"No port on loopback could be led to {targets[0]}."

@@ -15,6 +15,7 @@ from sim.develop.ephemeral.pod_files import PodFile, PodFiles
 from sim.develop.ephemeral.scratch import is_database
 from sim.develop.ephemeral.start_times import end_of_start_s, has_never_served, was_starting
 from sim.stacks.saved import state
+from sim.support.whole_files import replace_file
 from sim.verify.cluster.rollout import revision_of
 from sim.verify.cluster.view import owner_of
 
@@ -125,9 +126,7 @@ def record_left_copies(stack_id: str, copies: Sequence[PodFile]) -> None:
 
 
 def _save(stack_id: str, record: dict[str, StartFiles]) -> None:
-    draft = state.folder(stack_id) / f"{_FILE}.new"
-    draft.write_bytes(_RECORD.dump_json(record))
-    draft.replace(draft.with_name(_FILE))
+    replace_file(state.folder(stack_id) / _FILE, _RECORD.dump_json(record))
 
 
 def _cheap_to_read(files: Sequence[PodFile]) -> list[PodFile]:

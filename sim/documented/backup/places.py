@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from secrets import token_hex
 from typing import Protocol
 
 from sim.errors import Refused, RigError
 from sim.servers.protocol import ObjectStore
+from sim.support.whole_files import replace_file, sync_to_disk
 
 _ABSENT = frozenset({"NoSuchKey", "NoSuchBucket"})
 
@@ -78,16 +77,12 @@ class FolderPlace:
 
     def write(self, key: str, content: bytes) -> None:
         target = self._folder / key
-        draft = target.with_name(f".{target.name}.{token_hex(4)}.part")
         with self._explained():
             target.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
-            draft.touch(mode=0o600)
-            draft.write_bytes(content)
-            _sync(draft)
-            draft.replace(target)
+            replace_file(target, content, 0o600, durable=True)
             # After a power failure, a manifest must not be there without the parts that it lists.
             for folder in Path(key).parents:
-                _sync(self._folder / folder)
+                sync_to_disk(self._folder / folder)
 
     def read(self, key: str) -> bytes | None:
         with self._explained():
@@ -115,11 +110,3 @@ class FolderPlace:
                 evidence=str(error),
                 next_step="another folder, or free some disk space",
             ) from error
-
-
-def _sync(path: Path) -> None:
-    descriptor = os.open(path, os.O_RDONLY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)

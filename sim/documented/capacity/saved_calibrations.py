@@ -6,6 +6,7 @@ from pathlib import Path
 
 from sim.errors import RigError
 from sim.support.state_folder import state_root
+from sim.support.whole_files import replace_file
 
 
 def calibrations_root() -> Path:
@@ -23,9 +24,7 @@ def save_calibration(name: str, text: str) -> Path:
     path = calibrations_root() / f"{name}.json"
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        beside = path.with_suffix(".part")
-        beside.write_text(text, encoding="utf-8")
-        beside.replace(path)
+        replace_file(path, text.encode())
     except OSError as error:
         raise RigError(f"{path} cannot be written ({error.strerror}).", next_step="free some disk space") from error
     return path

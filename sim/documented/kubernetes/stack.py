@@ -23,6 +23,7 @@ from sim.stacks.reset_report import Reset
 from sim.stacks.saved import freshness
 from sim.stacks.saved.state import StackState
 from sim.stacks.server_rows import ServerRow
+from sim.support.whole_files import replace_file
 from sim.topology.plan.pod_labels import APP
 
 if TYPE_CHECKING:
@@ -49,9 +50,8 @@ def _file(cluster: Cluster) -> Path:
 
 def save_platform(cluster: Cluster, saved: SavedPlatform) -> None:
     """Write atomically."""
-    draft = _file(cluster).with_suffix(".new")
-    draft.write_bytes(_SAVED.dump_json(replace(saved, state=replace(saved.state, secrets={}))))
-    draft.replace(_file(cluster))
+    without_secrets = replace(saved, state=replace(saved.state, secrets={}))
+    replace_file(_file(cluster), _SAVED.dump_json(without_secrets))
 
 
 def load_platform(cluster: Cluster) -> SavedPlatform | None:

@@ -23,6 +23,7 @@ from sim.engine.images.leftovers import task_labels
 from sim.errors import RigError
 from sim.support.conda_forge import cache_folder
 from sim.support.locks import try_lock_file, wait_for_lock
+from sim.support.whole_files import replace_file
 
 if TYPE_CHECKING:
     import docker
@@ -51,9 +52,7 @@ def exported(client: docker.DockerClient, image_id: str) -> str:
             locks = _folder("locks")
             with wait_for_lock(locks / "blobs", shared=True), wait_for_lock(locks / note.name[:2]):
                 if not note.is_file():
-                    draft = note.with_suffix(".new")
-                    draft.write_text(_export(client, image_id))
-                    draft.replace(note)
+                    replace_file(note, _export(client, image_id).encode())
         return note.read_text()
     except (DockerException, OSError, tarfile.TarError) as error:
         raise RigError(

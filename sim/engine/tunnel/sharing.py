@@ -23,6 +23,7 @@ from sim.support.locks import try_lock_file, wait_for_lock
 from sim.support.pipes import child_environment
 from sim.support.state_folder import state_root
 from sim.support.waiting import poll
+from sim.support.whole_files import replace_file
 
 CROSSED = "sim's load has crossed a tunnel through the engine's API"
 _START_TIMEOUT_S = 60.0
@@ -86,9 +87,7 @@ class Tunnel:
             return Status()
 
     def save(self, status: Status) -> None:
-        draft = self.folder / "status.new"
-        draft.write_text(json.dumps(asdict(status)))
-        draft.replace(self.folder / "status.json")
+        replace_file(self.folder / "status.json", json.dumps(asdict(status)).encode())
 
     def join(self) -> None:
         """Starts it unless it runs, and keeps it running for as long as this process does. Raises RigError."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import secrets
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -14,6 +13,7 @@ from pydantic import TypeAdapter
 from sim.errors import RigError
 from sim.stacks.saved import state
 from sim.support.redaction import GATE
+from sim.support.whole_files import replace_file, sync_to_disk
 
 FIRST_START, SET_ASIDE = "first-start", "set-aside"
 """The second has a developer's own data, and exists until the stack has that again."""
@@ -84,20 +84,10 @@ def write_with_rows(file: Path, content: bytes, stack_id: str, checkpoint: Check
     """Writes atomically, and with the checkpoint's rows so that it outlasts a loss of power."""
     rows = folder(stack_id) / checkpoint.id
     rows.mkdir(parents=True, exist_ok=True)
-    draft = file.with_suffix(".new")
-    draft.write_bytes(content)
-    for path in (*rows.rglob("*"), rows, draft):
-        _sync(path)
-    draft.replace(file)
-    _sync(file.parent)
-
-
-def _sync(path: Path) -> None:
-    descriptor = os.open(path, os.O_RDONLY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
+    for path in (*rows.rglob("*"), rows):
+        sync_to_disk(path)
+    replace_file(file, content, durable=True)
+    sync_to_disk(file.parent)
 
 
 def leave_notes(stack_id: str, notes: Iterable[str]) -> None:

@@ -10,17 +10,18 @@ from pathlib import Path
 
 import pytest
 
-from sim.support.whole_files import write_whole
+from sim.support.whole_files import replace_file, write_whole
 
 
-def test_a_write_that_fails_half_way_leaves_the_old_content_and_no_draft(tmp_path: Path) -> None:
+@pytest.mark.parametrize("write", [write_whole, replace_file])
+def test_a_write_that_fails_half_way_leaves_the_old_content_and_no_draft(tmp_path: Path, write) -> None:
     file = tmp_path / ".env"
     file.write_text("PASSWORD=old")
     limits, handler = resource.getrlimit(resource.RLIMIT_FSIZE), signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
     resource.setrlimit(resource.RLIMIT_FSIZE, (2**20, limits[1]))
     try:
         with pytest.raises(OSError, match="too large"):
-            write_whole(file, bytes(2**21))
+            write(file, bytes(2**21))
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, limits)
         signal.signal(signal.SIGXFSZ, handler)
@@ -33,6 +34,14 @@ def test_a_link_stays_and_its_file_keeps_its_mode(tmp_path: Path) -> None:
     link.symlink_to(file)
     write_whole(link, b"new")
     assert (link.is_symlink(), file.read_bytes(), stat.S_IMODE(file.stat().st_mode)) == (True, b"new", 0o600)
+
+
+def test_a_replaced_file_has_the_given_mode_and_not_its_earlier_one(tmp_path: Path) -> None:
+    file = tmp_path / "stack.json"
+    file.write_text("old")
+    file.chmod(0o644)
+    replace_file(file, b"new", 0o600, durable=True)
+    assert (file.read_bytes(), stat.S_IMODE(file.stat().st_mode), list(tmp_path.iterdir())) == (b"new", 0o600, [file])
 
 
 def test_a_pipe_is_written_to(tmp_path: Path) -> None:
