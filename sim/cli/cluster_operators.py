@@ -12,8 +12,8 @@ from sim.cluster.operators.real.operator import RealOperator
 from sim.cluster.operators.real.preparing import Prepared, for_cluster
 from sim.cluster.operators.real.table import REAL_OPERATORS
 from sim.cluster.running import RunningCluster
-from sim.engine.images.building import elapsed_text
 from sim.errors import BadInput, SimError
+from sim.support.durations import elapsed_text
 
 
 def operators_named(names: Sequence[str]) -> list[RealOperator]:

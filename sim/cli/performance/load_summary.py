@@ -9,6 +9,7 @@ from dataclasses import asdict
 from sim.checks.statistics.load_history import CPU_SHARE, LATE_BOUND_S, UNSENT_SHARE
 from sim.documented.load.limits import LoadVerdict
 from sim.load.samples import LoadReport, RequestStatistics
+from sim.support.durations import latency_text
 from sim.verdict import Status
 
 _SHARES = (0.5, 0.9, 0.95, 0.99, 0.999)
@@ -45,9 +46,11 @@ def lines(url: str, seed: int, report: LoadReport, verdict: LoadVerdict | None =
         yield "interrupted: the results cover only the part that ran"
     yield ""
     yield "latency from the scheduled time"
-    percentiles = [f"p{100 * share:g} {_ms(report.latencies.quantile_s(share))}" for share in _SHARES]
+    percentiles = [f"p{100 * share:g} {latency_text(report.latencies.quantile_s(share))}" for share in _SHARES]
     yield "  " + (
-        "  ".join([*percentiles, f"max {_ms(report.latencies.max_s)}"]) if report.good else "no successful request"
+        "  ".join([*percentiles, f"max {latency_text(report.latencies.max_s)}"])
+        if report.good
+        else "no successful request"
     )
     yield ""
     yield f"{'request':<{_NAME}}{'service':<14}{'count':>7}{'errors':>8}{'p50':>9}{'p99':>10}"
@@ -77,7 +80,9 @@ def _verdict_lines(verdict: LoadVerdict) -> Iterator[str]:
 
 
 def _row(kind: RequestStatistics) -> str:
-    percentiles = [_ms(kind.latencies.quantile_s(share)) if kind.latencies.count else "none" for share in (0.5, 0.99)]
+    percentiles = [
+        latency_text(kind.latencies.quantile_s(share)) if kind.latencies.count else "none" for share in (0.5, 0.99)
+    ]
     return (
         f"{kind.name[: _NAME - 1]:<{_NAME}}{(kind.service or 'object store')[:13]:<14}{kind.count:>7}{kind.errors:>8}"
         f"{percentiles[0]:>9}{percentiles[1]:>10}"
@@ -145,11 +150,3 @@ def _verdict_document(verdict: LoadVerdict) -> dict[str, object]:
         "not_sent": list(verdict.not_sent),
         "missing_evidence": list(verdict.gaps),
     }
-
-
-def _ms(seconds: float) -> str:
-    """At most seven characters, so that six of them fit into a line."""
-    value = round(1000 * seconds, 1)
-    if value < 100:
-        return f"{value:.1f} ms"
-    return f"{value:.0f} ms" if value < 9999.5 else f"{seconds:.1f} s"

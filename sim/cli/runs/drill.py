@@ -31,6 +31,7 @@ from sim.history import last_attempt, read_history
 from sim.report.printable import shortened
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS, scenarios_for
+from sim.support.durations import estimate_text
 from sim.support.gated_output import write_gated
 from sim.support.stored_files import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.support.wrapping import wrapped
@@ -161,7 +162,7 @@ def _list(reports: Path, drills: Mapping[str, Scenario]) -> None:
         click.echo(f"{click.style(heading.ljust(width + 2), bold=True)} {'about':>6}")
         for name in [name for name in left if f"{name} ".startswith(beginnings)]:
             scenario = left.pop(name)
-            duration = _duration(measured_s.get(scenario.name) or scenario.expected_duration_s)
+            duration = estimate_text(measured_s.get(scenario.name) or scenario.expected_duration_s)
             claim = shortened(scenario.claim, max(24, _columns() - width - 11))
             click.echo(f"  {name:<{width}} {duration:>6}  {claim}")
     click.echo("\nDurations: as last measured here, else on two cores; without the stack's start.")
@@ -178,10 +179,6 @@ def _last_durations_s(reports: Path) -> dict[str, float]:
                 passed = (result for result in record.scenarios if result.verdict is Status.PASS)
                 found |= {result.name: result.ended_s - result.began_s for result in passed}
     return found
-
-
-def _duration(seconds: float) -> str:
-    return f"{seconds:.0f} s" if seconds < 100 else f"{seconds / 60:.0f} min"
 
 
 def _drills(topology_path: Path | None, stack: str | None) -> dict[str, Scenario]:

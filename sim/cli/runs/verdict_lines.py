@@ -5,7 +5,6 @@ They are indented, so that a script that looks for the final table's rows in bot
 
 from __future__ import annotations
 
-import math
 from textwrap import wrap
 
 import click
@@ -15,6 +14,7 @@ from sim.documented.run.live_verdict import LiveVerdict, VerdictUpdate
 from sim.history import Observation
 from sim.report.printable import one_line
 from sim.support.contention import MOST_ATTEMPTS
+from sim.support.durations import remaining_text
 from sim.verdict import Status
 
 _COLUMNS = 80
@@ -22,8 +22,6 @@ _NAME_COLUMNS = 46
 _INDENT = " " * len("  UNKNOWN ")
 _MOST_REASON_LINES = 3
 _COLOURS = {Status.PASS: "green", Status.FAIL: "red", Status.UNKNOWN: "yellow"}
-_STEP_S = 10
-_MINUTE_S = 60
 
 
 def verdict_lines(update: VerdictUpdate, *, coloured: bool) -> list[str]:
@@ -53,9 +51,4 @@ def progress_of(update: VerdictUpdate) -> str:
     if update.corrects is not None:
         return f"CORRECTED, was {update.corrects.status}"
     count = f"{update.done:>{len(str(update.total))}}/{update.total}"
-    return count if update.remaining_s is None else f"{count}, ~{_roughly(update.remaining_s)} left"
-
-
-def _roughly(seconds: float) -> str:
-    rounded_s = _STEP_S * max(1, math.ceil(seconds / _STEP_S))
-    return f"{rounded_s} s" if rounded_s < _MINUTE_S else f"{seconds / _MINUTE_S:.0f} min"
+    return count if update.remaining_s is None else f"{count}, ~{remaining_text(update.remaining_s)} left"

@@ -16,7 +16,7 @@ from pathlib import Path
 from docker.errors import DockerException, ImageNotFound
 from requests.exceptions import RequestException
 
-from sim.engine.images.building import Builder, elapsed_text, proxy_arguments
+from sim.engine.images.building import Builder, proxy_arguments
 from sim.engine.images.candidate import BASE, REPOSITORY, base_name, base_pulls
 from sim.engine.images.lock import Lock
 from sim.engine.images.recipe import context_tar, large_temporary_folder, recipe_files
@@ -24,6 +24,7 @@ from sim.engine.images.registry import Registries
 from sim.engine.images.registry_errors import without_credentials
 from sim.engine.images.resolution import ImageUnavailableError
 from sim.engine.images.toolchain.apt import MIRROR_VARIABLE, SUITE, debian_mirror
+from sim.support.durations import elapsed_text
 
 _BOOTSTRAPPED = f"{REPOSITORY}/{BASE}:bootstrapped-{SUITE}"
 _KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")

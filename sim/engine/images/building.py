@@ -6,7 +6,6 @@ import os
 import re
 import shutil
 import subprocess
-import time
 from collections import deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -154,7 +153,3 @@ def proxy_arguments() -> dict[str, str]:
             if value and value != "DIRECT":
                 arguments[f"{scheme}_proxy"] = value
     return arguments
-
-
-def elapsed_text(started_s: float) -> str:
-    return f"{time.monotonic() - started_s:.0f} s"

@@ -18,7 +18,7 @@ from requests.exceptions import RequestException
 
 from sim.engine.connection import connect
 from sim.engine.images.base_image import BaseImage
-from sim.engine.images.building import Builder, elapsed_text
+from sim.engine.images.building import Builder
 from sim.engine.images.candidate import Candidate, base_pulls, candidates
 from sim.engine.images.lock import Lock, load_lock
 from sim.engine.images.offline import is_offline
@@ -38,6 +38,7 @@ from sim.engine.images.toolchain.fetching import fetch
 from sim.engine.images.toolchain.tools import stop_tools
 from sim.errors import BadInput, RigError
 from sim.support.conda_forge import cache_folder
+from sim.support.durations import elapsed_text
 from sim.topology.resolved_image import ResolvedImage
 
 if TYPE_CHECKING:

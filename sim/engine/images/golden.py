@@ -21,7 +21,7 @@ from requests.exceptions import RequestException
 
 from sim.engine.connection import connect, no_answer
 from sim.engine.container.ulimits import ulimits
-from sim.engine.images.building import Builder, elapsed_text
+from sim.engine.images.building import Builder
 from sim.engine.images.candidate import REPOSITORY
 from sim.engine.images.leftovers import task_labels
 from sim.engine.images.recipe import context_tar, large_temporary_folder, short_key
@@ -29,6 +29,7 @@ from sim.engine.images.resolution import ImageUnavailableError
 from sim.engine.images.store import LABEL_COMPONENT, LABEL_VERSION
 from sim.errors import RigError
 from sim.servers.mysql.startup import DATA_PATH
+from sim.support.durations import elapsed_text
 from sim.topology.resolved_image import ResolvedImage
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from docker.utils import tar
 from requests.exceptions import RequestException
 
 from sim.engine.images.base_image import BaseImage
-from sim.engine.images.building import Builder, elapsed_text
+from sim.engine.images.building import Builder
 from sim.engine.images.candidate import base_pulls
 from sim.engine.images.custom import component_of
 from sim.engine.images.lock import load_lock
@@ -23,6 +23,7 @@ from sim.engine.images.registry import Registries
 from sim.engine.images.resolution import ImageUnavailableError
 from sim.engine.images.toolchain.buildkit import build_with_buildkit, find_buildx, needs_buildkit
 from sim.errors import BadInput, RigError
+from sim.support.durations import elapsed_text
 from sim.support.settings.image_build import Build
 from sim.topology.model import Gateway, Service
 from sim.topology.resolved_image import ResolvedImage

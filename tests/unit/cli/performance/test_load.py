@@ -15,8 +15,8 @@ from click.testing import CliRunner
 
 from sim.cli.app import cli
 from sim.cli.performance.load import _duration_s
-from sim.cli.performance.load_summary import _ms
 from sim.errors import BadInput
+from sim.support.durations import latency_text
 from tests.unit.samples.reserved_ports import reserved_port
 from tests.unit.samples.tiny_gateway import TinyGateway, tiny_gateway
 
@@ -52,7 +52,7 @@ def test_load_summary_fits_80_columns_and_the_histogram_is_written(tmp_path: Pat
 @pytest.mark.parametrize("seconds", [0.00004, 0.0999, 0.09997, 0.1731, 0.99996, 9.9994, 9.9996, 120.0])
 def test_formatted_latency_has_at_most_seven_characters(seconds: float) -> None:
     """Five percentiles and the maximum have to fit into one line."""
-    assert len(_ms(seconds)) <= 7
+    assert len(latency_text(seconds)) <= 7
 
 
 def test_json_is_a_single_document_and_writing_registers_customers() -> None:
