@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 
 from sim.errors import BadInput, RigError
+from sim.support.columns import aligned
 from sim.support.gated_output import unredacted
 
 _NAMED = {
@@ -38,9 +39,7 @@ def docs(*, page: str | None) -> None:
     folder = manual_folder()
     known = pages(folder)
     if page is None:
-        width = max(map(len, known))
-        for name, path in known.items():
-            click.echo(f"{name:<{width}}  {path}")
+        click.echo("\n".join(aligned([(name, str(path)) for name, path in known.items()])))
         click.echo(f"\nsim docs PAGE prints one, and sim docs RULE explains a rule. The files are in {folder}")
     elif page in known:
         with unredacted():  # the logins in its examples are no secrets

@@ -13,6 +13,7 @@ import click
 from sim.cli import options
 from sim.engine.images.lock import LOCK_FILE, Lock, digests_by_file, load_lock, with_digests
 from sim.errors import BadInput, RigError, SimError
+from sim.support.columns import aligned
 from sim.support.whole_files import write_whole
 
 if TYPE_CHECKING:
@@ -71,16 +72,18 @@ def _row(lock: Lock, name: str, image: ResolvedImage | None) -> dict[str, Any]:
 
 
 def _print_table(lock: Lock, present: Mapping[str, ResolvedImage]) -> None:
-    width = max(len(name) for name in lock.components)
+    rows = []
     for name, entry in lock.components.items():
         image = present.get(name)
         if image is None:
-            state = "absent (only when asked for)" if entry.optional else "absent: sim images ensure"
-            click.echo(f"· {name:<{width}}  {state}")
+            rows.append(
+                (f"· {name}", "absent (only when asked for)" if entry.optional else "absent: sim images ensure")
+            )
         else:
-            click.echo(f"✓ {name:<{width}}  {image.software} {image.version}  [{image.fidelity}]  {image.reference}")
+            rows.append((f"✓ {name}", f"{image.software} {image.version}  [{image.fidelity}]  {image.reference}"))
             if image.reason:
-                click.echo(f"  {'':<{width}}  {image.reason}")
+                rows.append(("", image.reason))
+    click.echo("\n".join(aligned(rows)))
 
 
 @images.command()

@@ -13,6 +13,7 @@ from sim.cli.runs.known_scenarios import known_scenarios, scenarios_option
 from sim.cli.terminal.fitting import fit_to_terminal
 from sim.documented.run.selection import select
 from sim.scenario import Scenario
+from sim.support.columns import aligned
 from sim.topology.load import read_topology_file
 
 
@@ -28,13 +29,13 @@ def list_scenarios(*, patterns: tuple[str, ...], topology_path: Path | None, as_
     if as_json:
         click.echo(json.dumps(list(map(_as_json, chosen)), indent=2, ensure_ascii=False))
         return
-    width = max(len(scenario.name) for scenario in chosen)
+    rows = []
     for scenario in chosen:
-        claim = f"[{scenario.section}] {scenario.claim}{' ▣' if scenario.exclusive else ''}"
-        line = f"{scenario.name:<{width}}  {claim}"
-        if fit_to_terminal(line, sys.stdout) != line:  # too long for the terminal
-            line = fit_to_terminal(f"{scenario.name}\n  {claim}", sys.stdout)
-        click.echo(line)
+        mark = " ▣" if scenario.exclusive else ""
+        rows.append((scenario.name, f"[{scenario.section}] {scenario.claim}{mark}"))
+    for (name, claim), line in zip(rows, aligned(rows), strict=True):
+        is_too_long = fit_to_terminal(line, sys.stdout) != line
+        click.echo(fit_to_terminal(f"{name}\n  {claim}", sys.stdout) if is_too_long else line)
 
 
 def _as_json(scenario: Scenario) -> dict[str, object]:

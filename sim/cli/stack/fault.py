@@ -20,6 +20,7 @@ from sim.clock import SystemClock
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
 from sim.faults.by_hand import context_on
 from sim.faults.table import ALL_FAULTS, FAULTS, FaultRequest, kind_of, make_fault, servers_hit
+from sim.support.columns import aligned
 from sim.support.quantities import parse_duration_s, parse_memory_bytes
 from sim.topology.load import parse_topology
 
@@ -60,10 +61,11 @@ def list_faults(*, stack: str | None, as_json: bool) -> None:
         }
         click.echo(json.dumps(document, indent=2))
         return
-    width = max(map(len, kinds))
+    rows = []
     for name, kind in kinds.items():
         flags = " ".join(_option(option) for option in kind.options) + (" --against" if kind.takes_peers else "")
-        click.echo(f"{name:<{width}}  {kind.summary}" + (f"  [{flags.strip()}]" if flags.strip() else ""))
+        rows.append((name, kind.summary + (f"  [{flags.strip()}]" if flags.strip() else "")))
+    click.echo("\n".join(aligned(rows)))
     click.echo("")
     for name, active_fault in active:
         click.echo(f"active on stack {name}: {_describe_fault(active_fault)}")
