@@ -6,7 +6,6 @@ to a pod: no process of sim's copies the data. When all are given out, a larger 
 
 from __future__ import annotations
 
-import fcntl
 import json
 from collections.abc import Sequence
 
@@ -21,6 +20,8 @@ from sim.engine.container.exec_stream import stream_command
 from sim.engine.images.recipe import short_key
 from sim.errors import RigError
 from sim.servers.endpoint import Endpoint
+from sim.support.locks import wait_for_lock
+from sim.support.whole_files import replace_file
 from sim.topology.plan.model import LOOPBACK
 
 _SIZES = dict(zip(PORT_HOSTS, (8, 40, 80, 256), strict=True))
@@ -47,15 +48,13 @@ def published_endpoints(client: docker.DockerClient, cluster: Cluster, targets: 
         return list(targets)
     file = cluster.folder / "ports.json"
     try:
-        with file.with_suffix(".lock").open("w") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
+        with wait_for_lock(file.with_suffix(".lock")):
             saved = json.loads(file.read_text()) if file.exists() else {"slots": {}, "applied": {}}
             slots = with_slots_for(saved["slots"], targets)
             wanted = [_SLOTS[slots[str(target)]] for target in targets]
             hosts = {host for host, _ in wanted}
             local = {host: _bring_up_to_date(client, cluster, host, slots, saved["applied"]) for host in hosts}
-            file.with_suffix(".new").write_text(json.dumps({**saved, "slots": slots}))
-            file.with_suffix(".new").replace(file)
+            replace_file(file, json.dumps({**saved, "slots": slots}).encode())
             return [Endpoint(LOOPBACK, local[host][port]) for host, port in wanted]
     except (DockerException, OSError, KeyError) as error:
         what = f"No port on loopback could be led to {targets[0]}."
