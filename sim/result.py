@@ -31,6 +31,10 @@ class Step(StrEnum):
         return ("Accepted?", "As documented?", "Starts?", "Isolated?", "Survives?", "Fast enough?")[self.number - 1]
 
 
+LIVE_STEPS = (Step.STARTS, Step.ISOLATED, Step.SURVIVES, Step.FAST)
+"""The steps that need a cluster. Each writes its part of the history under its own name."""
+
+
 def has_live_step(steps: Iterable[Step]) -> bool:
     """Whether one of the steps needs a cluster."""
     return any(step.number > Step.DOCUMENTED.number for step in steps)
@@ -195,6 +199,14 @@ class StepRun:
     step: Step
     results: tuple[Result, ...]
     duration_s: float = 0.0
+
+
+def all_results(runs: Iterable[StepRun]) -> list[Result]:
+    """The results of these steps in one list, in their order."""
+    results: list[Result] = []
+    for run in runs:
+        results += run.results
+    return results
 
 
 def measured(predicted: Rule) -> Rule:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
@@ -15,22 +16,24 @@ from sim.cli import options
 from sim.cli.api_server import manifest_options, settings_option
 from sim.cli.output_file import write_output
 from sim.cli.terminal.echoing import echo_text, text_columns
-from sim.cli.verify.command import EXIT_CODES, request_of, verification_of
 from sim.cli.verify.options import VerifyOptions, options_of
 from sim.cli.verify.output import showing_progress
 from sim.cli.verify.plan import Plan, make_plan, plan_without_settings, with_project_defaults
+from sim.cli.verify.run import EXIT_CODES, request_of, verification_of
 from sim.errors import BadInput
 from sim.manifests.audit.model import Audit
 from sim.manifests.units.finding import has_manifests
 from sim.result import Result
 from sim.support.settings.project import find_project
-from sim.topology.model import EnvironmentName
-from sim.topology.names import chosen_environment
 from sim.verdict import Status
 from sim.verify.pipeline import verify
 from sim.verify.report.audit import audit_of
 from sim.verify.report.formats.audit import WRITERS, audit_text
 from sim.verify.sources import Sources
+
+if TYPE_CHECKING:
+    from sim.topology.model import EnvironmentName
+
 
 _FILE = click.Path(path_type=Path, dir_okay=False)
 
@@ -144,6 +147,7 @@ def _audit_topology(
 ) -> tuple[Status, Audit]:
     from sim.documented.topology.budget_audit import budget_findings  # noqa: PLC0415
     from sim.topology.load import PACKAGED, read_topology_file  # noqa: PLC0415
+    from sim.topology.names import chosen_environment  # noqa: PLC0415
 
     file = read_topology_file(topology_path)
     documented = file.topology.environments[chosen_environment(file.topology, environment)]
@@ -159,6 +163,7 @@ def _temporary_manifests(topology_path: Path | None, environment: EnvironmentNam
     from sim.cli.documented_manifests import kustomize_files  # noqa: PLC0415
     from sim.documented.render.kustomize.layout import Layout  # noqa: PLC0415
     from sim.topology.load import read_topology_file  # noqa: PLC0415 - slow to load, and a PATH needs none of it
+    from sim.topology.names import chosen_environment  # noqa: PLC0415
 
     topology = read_topology_file(topology_path).topology
     layout = Layout.of(topology)

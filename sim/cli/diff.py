@@ -15,9 +15,10 @@ from sim.manifests.diff.changes import ManifestChanges, compare_sets
 from sim.manifests.diff.redacted import redacted_changes
 from sim.manifests.diff.text import changes_text
 from sim.manifests.diff.updates import refused_updates
-from sim.manifests.read.charts import CHART_FILE, ChartOptions
+from sim.manifests.read.chart_options import ChartOptions
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.read.paths import read_paths
+from sim.manifests.read.repository import CHART_FILE
 from sim.manifests.units.named import Named
 from sim.report.printable import printable
 from sim.support.settings.project import find_project

@@ -20,7 +20,7 @@ from sim.documented.first_topology.workloads import read_workloads
 from sim.errors import BadInput
 from sim.manifests.compose.part import PlatformPart
 from sim.manifests.compose.reading import compose_files, read_compose
-from sim.manifests.read.charts import ChartOptions
+from sim.manifests.read.chart_options import ChartOptions
 from sim.manifests.units.finding import Unit, chosen, find_units, has_manifests
 from sim.support.gated_output import unredacted
 from sim.support.settings import project

@@ -5,10 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
-from enum import StrEnum
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
+from sim.cluster.capabilities import (
+    Activity,
+    Capabilities,
+)
 from sim.cluster.permissions import Disruption
 from sim.cluster.resources import NODES, Object, Resource, name_of, namespace_of, uid_of
 from sim.engine.host_facts import HostLoad
@@ -29,13 +32,6 @@ if TYPE_CHECKING:
 CORDONED = "sim.local/cordoned"
 ON_ANY_NODES = "sim.local/on-any-nodes"
 """An annotation of a ReadWriteOnce PVC on sim's own cluster: several nodes may mount its volume at a time."""
-STAND_IN = "sim/stand-in"
-"""An image that sim's own clusters run: it answers 200 on its container's ports, and ignores its command."""
-
-
-def is_stand_in(reference: str) -> bool:
-    """Whether this is the stand-in's image, with any tag: a kustomization that replaces only the name keeps the tag."""
-    return repository_of(short_reference(reference)) == STAND_IN
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,17 +46,6 @@ class Provided:
     """Differs between two builds under one tag."""
 
 
-class Activity(StrEnum):
-    """What sim does in a cluster beside its drills. Each needs permissions of its own."""
-
-    OBSERVE = "watch workloads and run sim's own pods"
-    PROBE = "probe from inside pods"
-    LEDGERS = "log in to the servers"
-    SETTINGS = "read the pods' ConfigMaps"
-    LOAD = "send load from pods"
-    COMMANDS = "run commands in pods"
-
-
 Work = Activity | Disruption
 
 
@@ -71,42 +56,6 @@ class Undo:
     what: str
     path: str
     patch: Sequence[Object]
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Capabilities:
-    """What sim can and may do in a cluster. Each guards the user's cluster, or keeps a result from misleading."""
-
-    deploys_workloads: bool
-    """sim applies the manifests. Otherwise it finds workloads that somebody else has deployed."""
-    may_change_workloads: bool
-    """sim may write to them, run commands in their pods and restart those. Otherwise only as the consent allows."""
-    controls_nodes: bool
-    """sim has started the control plane and the nodes. It supplies their images, changes them and enters their pods."""
-    has_operators: bool
-    """The operators and the service mesh that the manifests rely on are there."""
-    knows_all_secrets: bool
-    """sim can redact whatever a pod prints."""
-
-    @property
-    def deploys_on_foreign_nodes(self) -> bool:
-        """Whether the workloads have to be confined, and may fail for reasons that lie in the cluster."""
-        return self.deploys_workloads and not self.controls_nodes
-
-
-ON_OWN_CLUSTER = Capabilities(
-    deploys_workloads=True, may_change_workloads=True, controls_nodes=True, has_operators=False, knows_all_secrets=True
-)
-IN_NEW_NAMESPACES = replace(ON_OWN_CLUSTER, controls_nodes=False)
-"""What sim can do with ``--context`` and ``--deploy``."""
-ON_EXISTING_WORKLOADS = Capabilities(
-    deploys_workloads=False,
-    may_change_workloads=False,
-    controls_nodes=False,
-    has_operators=True,
-    knows_all_secrets=False,
-)
-"""What sim can do with ``--context`` alone."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -273,3 +222,12 @@ def cordon_of(node: Object) -> tuple[Object, Undo]:
     change = {"metadata": {"annotations": {CORDONED: note}}, "spec": {"unschedulable": True}}
     # Added first, so that the undo does not fail where somebody has removed the annotation.
     return change, replace(undo, patch=[*undo.patch, unmarking | {"op": "add", "value": ""}, unmarking])
+
+
+STAND_IN = "sim/stand-in"
+"""An image that sim's own clusters run: it answers 200 on its container's ports, and ignores its command."""
+
+
+def is_stand_in(reference: str) -> bool:
+    """Whether this is the stand-in's image, with any tag: a kustomization that replaces only the name keeps the tag."""
+    return repository_of(short_reference(reference)) == STAND_IN

@@ -10,7 +10,8 @@ from contextlib import AbstractContextManager, ExitStack, contextmanager, nullco
 from typing import TYPE_CHECKING
 
 from sim.cluster.api import CONFLICT
-from sim.cluster.drilled import ON_OWN_CLUSTER, KeptCluster, Provided, Undo, Work, is_stand_in
+from sim.cluster.capabilities import ON_OWN_CLUSTER
+from sim.cluster.drilled import KeptCluster, Provided, Undo, Work, is_stand_in
 from sim.cluster.inspection.machine_share import Footprint, measure_footprint, running_containers, set_cpu_weight
 from sim.cluster.lifecycle import ClusterSpec, Progress, open_cluster, resume_cluster, start_cluster
 from sim.cluster.nodes.containers import Nodes

@@ -9,10 +9,10 @@ from sim.cluster.drilled import Provided
 from sim.develop.saved import SavedDeployment
 from sim.manifests.discover.connections.dependencies import likely_dependencies, main_container
 from sim.manifests.discover.model import Server, Workload
+from sim.manifests.discover.workload_names import shortest_name
 from sim.topology.plan.model import POD_GRACE_S, Limits, Plan, PortSpec, ServerSpec
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity
-from sim.verify.checks.repeats import shortest_name
 
 APPLICATION, JOB = "application", "job"
 

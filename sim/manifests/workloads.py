@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+import ipaddress
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from sim.manifests.policies.fields import Field
 from sim.manifests.policies.manifests import read_labels, read_name, read_namespace, read_selector
 from sim.manifests.policies.syntax import dns_label_fault, port_name_fault, port_number_fault
-from sim.policies.matching import parsed_address
 from sim.policies.objects import Namespace, Pod, PodPort, Protocol
 
 MAX_REPLICAS = 2  # all replicas have the same policies; two are enough to check whether they may connect to each other
@@ -137,7 +137,7 @@ def _addresses(document: Field) -> tuple[str, ...]:
 def _address_fault(text: str) -> str | None:
     try:
         if text:
-            parsed_address(text)
+            ipaddress.ip_address(text)
     except ValueError:
         return "expected an IP address"
     return None

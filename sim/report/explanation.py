@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import textwrap
+from typing import TYPE_CHECKING
 
-from sim.checks.run_rules import RunRule
 from sim.manifests.audit.model import AuditRule
 from sim.result import Rule
+
+if TYPE_CHECKING:
+    from sim.checks.run_rules import RunRule
+
 
 _COLUMNS = 80
 _NEVER_FAILS = (

@@ -2,22 +2,51 @@
 
 from __future__ import annotations
 
+import pickle
 import re
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 
+import jinja2
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
+from jinja2.bccache import Bucket, FileSystemBytecodeCache
 from markupsafe import Markup
 
+from sim import __version__
 from sim.report.labels import duration_text, number_text
 from sim.report.printable import one_line, printable
+from sim.support.conda_forge import cache_folder
 from sim.support.wording import some
 
 SHARED_TEMPLATES = Path(__file__).parent / "templates"
 SHARED_STYLESHEET = "charts.css"
 """The colours and the charts. It comes before a page's own."""
+
+
+class _CompiledTemplates(FileSystemBytecodeCache):
+    """Keeps compiled templates in the user's cache: compiling them takes longer than auditing a small manifest.
+
+    Jinja compiles a template again when its source has changed. A cache that is damaged or read-only only costs time.
+    """
+
+    def __init__(self) -> None:
+        # The compiled code also depends on Jinja's compiler and on the options of sim's environment.
+        pattern = f"sim-{__version__}-jinja-{jinja2.__version__}-%s"
+        super().__init__(str(cache_folder() / "templates"), pattern)
+
+    def load_bytecode(self, bucket: Bucket) -> None:
+        try:
+            super().load_bytecode(bucket)
+        except (OSError, EOFError, ValueError, pickle.UnpicklingError):
+            bucket.reset()
+
+    def dump_bytecode(self, bucket: Bucket) -> None:
+        with suppress(OSError):
+            Path(self.directory).mkdir(parents=True, exist_ok=True)
+            super().dump_bytecode(bucket)
 
 
 @dataclass(frozen=True)
@@ -46,6 +75,7 @@ class Pages:
             trim_blocks=True,
             lstrip_blocks=True,
             finalize=_fit,
+            bytecode_cache=_CompiledTemplates(),
         )
         environment.filters.update(anchor=anchor, line=one_line, number=number_text, duration=duration_text)
         environment.filters.update(short=_short_digest, some=some, coded=_coded, **self.filters)

@@ -19,9 +19,6 @@ from sim.servers.discovered.tuning import SettingValues
 from sim.servers.discovered.usage_access import UsageAccess
 from sim.servers.protocols.messaging_protocol import OperationResult
 
-SCRATCH = "sim_verify"
-"""How the names of sim's schemas, tables, queues and keys on a user's server begin."""
-
 
 class EntryWriter(Protocol):
     def write(self, id: str) -> OperationResult:  # noqa: A002 - the entry's name

@@ -18,7 +18,7 @@ from sim.develop.stack import ManifestStack
 from sim.develop.starting import started_stack
 from sim.develop.workloads import Workloads
 from sim.errors import BadInput, RigError, SimError
-from sim.manifests.read.charts import DEFAULT_RELEASE
+from sim.manifests.read.chart_options import DEFAULT_RELEASE
 from sim.stacks.inventory import meant_manifests
 from sim.stacks.saved import checkpoints, freshness, state
 from sim.stacks.saved.checkpoints import FIRST_START, SET_ASIDE

@@ -2,23 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from sim.cluster.drilled import is_stand_in
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.units.finding import Unit
-from sim.result import Place, Step
+from sim.result import LIVE_STEPS, Place, Step
 from sim.support.object_id import ObjectId
 from sim.support.redaction import GATE
 from sim.support.settings.objectives import ANY, keys_for
 from sim.support.wording import counted
 from sim.verdict import EntryKind
 from sim.verify.checks.entries import Asked, objective_handle
-from sim.verify.checks.judge import LIVE_STEPS
 from sim.verify.context import Verification
-from sim.verify.events.journeys import journey_target
+from sim.verify.events.journey_names import journey_target
 from sim.verify.images import wanted_image
 from sim.verify.options import NO_DRILLS
 
@@ -26,26 +24,38 @@ _NARROWED_BY_WORKLOADS = frozenset({Step.SURVIVES, Step.FAST})
 
 
 def asked_of(context: Verification, *, has_chosen_units: bool) -> tuple[Asked, ...]:
-    """``context`` has the steps of all shards, and nothing that ``--since`` has narrowed yet."""
+    """Lists all that needs evidence before the run may pass.
+
+    ``context`` must have the steps of all shards, and must not be narrowed by ``--since`` yet.
+    """
     if not context.steps:
         return ()
     live_steps = [step for step in context.steps if step in LIVE_STEPS]
-    asked = [*_sources(context), *_workloads(context, live_steps), *_journeys(context), *_objectives(context)]
+    all_asked = [*_sources(context), *_workloads(context, live_steps), *_journeys(context), *_objectives(context)]
     if live_steps and not has_chosen_units:
-        asked += _other_units(context.units, live_steps[0])
-    distinct = {(one.kind, one.name): one for one in reversed(asked)}
+        all_asked += _other_units(context.units, live_steps[0])
+    return _without_duplicates(all_asked)
+
+
+def _without_duplicates(all_asked: Sequence[Asked]) -> tuple[Asked, ...]:
+    """Several units may share a source. Its first entry is kept, in the position of its last."""
+    distinct = {}
+    for asked in reversed(all_asked):
+        distinct[asked.kind, asked.name] = asked
     return tuple(reversed(distinct.values()))
 
 
-def without_secrets(asked: Sequence[Asked]) -> tuple[Asked, ...]:
-    """As the results are redacted: their texts, aspects and facts, but not their subjects."""
-    return tuple(
-        replace(one, why=GATE.redact(one.why), fix=GATE.redact(one.fix), measured=tuple(map(GATE.redact, one.measured)))
-        for one in asked
-    )
+def without_secrets(all_asked: Sequence[Asked]) -> tuple[Asked, ...]:
+    """Redacts the entries as results are redacted, so that they still match: their texts, but not their names."""
+    redacted = []
+    for asked in all_asked:
+        measured = tuple(map(GATE.redact, asked.measured))
+        redacted.append(replace(asked, why=GATE.redact(asked.why), fix=GATE.redact(asked.fix), measured=measured))
+    return tuple(redacted)
 
 
 def _sources(context: Verification) -> Iterator[Asked]:
+    """Yields each source that could not be read and may have objects, and then each unit that was read."""
     step = context.steps[0]
     for unit in context.units:
         for unread in (*unit.manifests.failures, *unit.manifests.ignored):
@@ -64,15 +74,20 @@ def _sources(context: Verification) -> Iterator[Asked]:
 
 
 def _other_units(units: Sequence[Unit], step: Step) -> Iterator[Asked]:
-    """The live steps deploy only the first. Another overlay of the same files is an alternative to that."""
+    """Yields the units with workloads that do not run, since the live steps deploy only the first unit.
+
+    Another overlay of the same files is an alternative to that one, and needs no evidence.
+    """
     deployed_files = _workload_files(units[0].inventory)
     for unit in units[1:]:
-        if others := _workload_files(unit.inventory) - deployed_files:
+        other_files = _workload_files(unit.inventory) - deployed_files
+        if other_files:
+            files = counted(len(other_files), "file")
             yield Asked(
                 kind=EntryKind.SOURCE,
                 name=f"Unit {unit.name}",
                 step=step,
-                why=f"Its workloads in {counted(len(others), 'file')} did not run: sim has deployed {units[0].name}.",
+                why=f"Its workloads in {files} did not run: sim has deployed {units[0].name}.",
                 fix="Verify each with --unit, or name what is deployed together: sim docs deployments",
             )
 
@@ -86,34 +101,50 @@ def _workloads_in(inventory: Inventory) -> list[Workload]:
 
 
 def _workloads(context: Verification, live_steps: Sequence[Step]) -> Iterator[Asked]:
+    """Yields each workload. Without a live step, reading it is all the evidence that it needs."""
     inventory, options = context.units[0].inventory, context.options
+    if not live_steps:
+        for workload in _workloads_in(inventory):
+            yield Asked(kind=EntryKind.WORKLOAD, name=str(workload.id), step=context.steps[0], is_read=True)
+        return
     is_narrowed = bool(options.workloads) and _NARROWED_BY_WORKLOADS.issuperset(live_steps)
-    cron_jobs = set() if options.why_no_cron_jobs else {each.id for each in _of_all_shards(context).cron_jobs}
+    cron_jobs = _cron_jobs_to_run(context)
     for workload in _workloads_in(inventory):
-        asked = Asked(kind=EntryKind.WORKLOAD, name=str(workload.id), step=context.steps[0], is_read=True)
-        if not live_steps:
-            yield asked
-            continue
-        place = inventory.locate(workload.id)
-        asked = replace(asked, step=live_steps[0], is_read=False, why="It did not run.", place=place)
-        stand_ins = [
-            each.name for each in workload.containers if is_stand_in(wanted_image(workload, each, options.images))
-        ]
+        asked = Asked(
+            kind=EntryKind.WORKLOAD,
+            name=str(workload.id),
+            step=live_steps[0],
+            why="It did not run.",
+            place=inventory.locate(workload.id),
+        )
+        stand_ins = _chosen_stand_ins(workload, options.images)
         if workload.id.kind == "CronJob":
             is_left_out = workload.id not in cron_jobs or bool(stand_ins)
             yield replace(asked, step=Step.SURVIVES, is_scheduled=True, is_left_out=is_left_out)
-            continue
-        yield replace(
-            asked,
-            chosen_stand_ins=tuple(stand_ins),
-            fix=_how_to_run(workload, inventory),
-            is_left_out=is_narrowed and workload.id not in options.workloads,
-            needs_a_drill=_has_all_drills(context) and not workload.runs_to_completion,
-        )
+        else:
+            yield replace(
+                asked,
+                chosen_stand_ins=stand_ins,
+                fix=_how_to_run(workload, inventory),
+                is_left_out=is_narrowed and workload.id not in options.workloads,
+                needs_a_drill=_has_all_drills(context) and not workload.runs_to_completion,
+            )
 
 
-def _of_all_shards(context: Verification) -> Verification:
-    return replace(context, options=replace(context.options, shard=None))
+def _cron_jobs_to_run(context: Verification) -> set[ObjectId]:
+    """The CronJobs that this run, or any of its shards, runs."""
+    if context.options.why_no_cron_jobs:
+        return set()
+    of_all_shards = replace(context, options=replace(context.options, shard=None))
+    return {cron_job.id for cron_job in of_all_shards.cron_jobs}
+
+
+def _chosen_stand_ins(workload: Workload, images: Mapping[str, str]) -> tuple[str, ...]:
+    """The names of the containers for which the user has chosen the stand-in's image."""
+    from sim.cluster.drilled import is_stand_in  # noqa: PLC0415 - only a live step needs it
+
+    wanted = {container.name: wanted_image(workload, container, images) for container in workload.containers}
+    return tuple(name for name, image in wanted.items() if is_stand_in(image))
 
 
 def _how_to_run(workload: Workload, inventory: Inventory) -> str:
@@ -137,12 +168,13 @@ def _journeys(context: Verification) -> Iterator[Asked]:
             why="None of its writes was counted after a drill.",
             fix="Try it alone: --drills none",
             measured=(f"journey {journey.name}",),
-            is_left_out=_is_beside_the_named_workloads(context, journey.name),
+            is_left_out=_misses_the_named_workloads(context, journey.name),
             needs_a_drill=_has_all_drills(context) or options.drills == (NO_DRILLS,),
         )
 
 
-def _is_beside_the_named_workloads(context: Verification, journey_name: str) -> bool:
+def _misses_the_named_workloads(context: Verification, journey_name: str) -> bool:
+    """Whether ``--workload`` is given, and the journey passes none of those workloads."""
     options = context.options
     if not options.workloads:
         return False
@@ -153,19 +185,25 @@ def _is_beside_the_named_workloads(context: Verification, journey_name: str) -> 
 
 
 def _objectives(context: Verification) -> Iterator[Asked]:
+    """Yields each objective of ``sim.toml``, with the servers, Services or journey that it can be measured on."""
     inventory, options = context.units[0].inventory, context.options
-    servers = [server.workload.id for server in inventory.stateful]
-    journeys = {journey.name for journey in options.project.journeys}
+    all_servers = [server.workload.id for server in inventory.stateful]
+    journey_names = {journey.name for journey in options.project.journeys}
     sends_no_load = NO_DRILLS in options.drills or options.load.max_rate_per_s == 0
     for key in options.objectives:
-        of_servers = _named_by(key, servers)
-        services = [service for service in inventory.services if _named_by(key, [service.id])]
-        measured = [*map(str, of_servers), *(str(service.id) for service in services)]
-        reach = {workload.id for service in services for workload in service.workloads}
-        is_beside = bool(options.workloads) and reach.isdisjoint(options.workloads)
-        if key in journeys:
+        servers = _named_by(key, all_servers)
+        measured = [str(server) for server in servers]
+        behind_services: set[ObjectId] = set()
+        for service in inventory.services:
+            if _named_by(key, [service.id]):
+                measured.append(str(service.id))
+                behind_services.update(workload.id for workload in service.workloads)
+        if key in journey_names:
             measured.append(f"journey {key}")
-            is_beside = _is_beside_the_named_workloads(context, key)
+            misses_the_workloads = _misses_the_named_workloads(context, key)
+        else:
+            misses_the_workloads = bool(options.workloads) and behind_services.isdisjoint(options.workloads)
+        needs_http_load = bool(measured) and not servers
         why, fix = _why_not_measured(key, measured)
         yield Asked(
             kind=EntryKind.OBJECTIVE,
@@ -174,7 +212,7 @@ def _objectives(context: Verification) -> Iterator[Asked]:
             why=why,
             fix=fix,
             measured=tuple(map(objective_handle, measured)),
-            is_left_out=bool(measured) and not of_servers and (sends_no_load or is_beside),
+            is_left_out=needs_http_load and (sends_no_load or misses_the_workloads),
         )
 
 

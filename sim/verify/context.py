@@ -10,23 +10,21 @@ from typing import TYPE_CHECKING, TypeVar, cast
 
 from sim.clock import InterruptibleClock
 from sim.errors import SimError
-from sim.history import History
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.units.finding import Unit
 from sim.result import Replacement, Result, Step, has_live_step
-from sim.topology.model import EnvironmentName, Topology
-from sim.verify.events.event import FIRST_COPY
-from sim.verify.events.operations import CRON_JOBS
+from sim.verify.events.operations import CRON_JOBS, FIRST_COPY
 from sim.verify.options import LiveOptions
-from sim.verify.report.pictures.target import TargetPicture
+from sim.verify.report.pictures.nodes import TargetPicture
 from sim.verify.scope import Scope
 from sim.verify.stopwatch import Stopwatch
 from sim.verify.supplied.model import Supplies
 
 if TYPE_CHECKING:
-    from sim.history import Observation
+    from sim.history import History, Observation
+    from sim.topology.model import EnvironmentName, Topology
     from sim.verify.checks.judge import VerifyEvidence
     from sim.verify.cluster.deployed import Deployed
     from sim.verify.deployment.reuse import Earlier

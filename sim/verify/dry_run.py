@@ -8,7 +8,8 @@ from dataclasses import dataclass
 
 from sim.cluster.api import Context, KubernetesApi
 from sim.cluster.cache import Cache
-from sim.cluster.drilled import Activity, is_stand_in
+from sim.cluster.capabilities import Activity
+from sim.cluster.drilled import is_stand_in
 from sim.cluster.probing.prober import full_name
 from sim.cluster.shared.cluster import Authorization
 from sim.cluster.shared.preview import own_objects

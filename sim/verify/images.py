@@ -7,13 +7,11 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from sim.cluster.drilled import is_stand_in
 from sim.cluster.shared.limits import LOCUST_IMAGE
 from sim.engine.images.reference import REFERENCE, repository_of, short_reference
 from sim.errors import BadInput
-from sim.manifests.compose.part import PlatformPart
-from sim.manifests.compose.reading import compose_files, read_compose
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
@@ -24,6 +22,10 @@ from sim.servers.stores import STORES
 from sim.support.problems import near, suggest
 from sim.support.settings.image_build import Build
 from sim.support.settings.syncs import Sync
+
+if TYPE_CHECKING:
+    from sim.manifests.compose.part import PlatformPart
+
 
 _SERVERS = frozenset(name for store in STORES.values() for name in store.images)
 _PUBLISHERS = _SERVERS | {"bitnami", "bitnamilegacy", "apache", "confluentinc", "timescale", "eqalpha"}
@@ -109,6 +111,8 @@ def images_of(
 
 
 def can_be_pulled(reference: str) -> bool:
+    from sim.cluster.drilled import is_stand_in  # noqa: PLC0415 - only a live step pulls images
+
     is_valid = re.fullmatch(REFERENCE, reference.partition("@")[0])
     return bool(is_valid) and not is_stand_in(reference) and not MADE_UP.search(reference)
 
@@ -168,11 +172,15 @@ def _compose_names(workload: Workload, container: Container) -> list[str]:
 
 
 def compose_files_near(folder: Path) -> list[Path]:
+    from sim.manifests.compose.reading import compose_files  # noqa: PLC0415 - only a live step builds images
+
     return compose_files(folder) or compose_files(Repository.around(folder.resolve()).root)
 
 
 def _compose_services(folder: Path) -> Iterator[tuple[str, PlatformPart]]:
     """The services that Compose builds, each by its name, by its image, and by the image's last part."""
+    from sim.manifests.compose.reading import read_compose  # noqa: PLC0415 - only a live step builds images
+
     files, repository = compose_files_near(folder), Repository.around(folder.resolve())
     for service in read_compose(files) if files else ():
         image = parse_image(service.image)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from sim.cluster.drilled import IN_NEW_NAMESPACES, ON_EXISTING_WORKLOADS, ON_OWN_CLUSTER, Activity, Capabilities
+from sim.cluster.capabilities import IN_NEW_NAMESPACES, ON_EXISTING_WORKLOADS, ON_OWN_CLUSTER, Activity, Capabilities
 from sim.support.object_id import ObjectId
 from sim.support.settings.journeys import Journey
 from sim.support.settings.load_settings import LoadSettings

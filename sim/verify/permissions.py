@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 
-from sim.cluster.drilled import Activity, Work
+from sim.cluster.capabilities import Activity
+from sim.cluster.drilled import Work
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Step
 from sim.verify.drills.table import permissions_of

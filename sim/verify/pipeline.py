@@ -13,13 +13,12 @@ from sim.errors import RigError
 from sim.manifests.units.draft import draft_of
 from sim.manifests.units.guesses import Guessed
 from sim.report.redacted_results import redacted_results
-from sim.result import Result, Step, StepRun, has_live_step, unfinished
+from sim.result import LIVE_STEPS, Result, Step, StepRun, has_live_step, unfinished
 from sim.support.gated_output import safeguard_folder
 from sim.support.redaction import GATE
 from sim.verdict import Status
 from sim.verify.asked import asked_of, without_secrets
 from sim.verify.checks.acceptance import notes_on
-from sim.verify.checks.judge import LIVE_STEPS, VerifyEvidence
 from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.context import Verification
 from sim.verify.report.causes import cause_keys
@@ -28,15 +27,17 @@ from sim.verify.report.pictures.workloads import workload_rows
 from sim.verify.report.redacted_paths import with_redacted_paths
 from sim.verify.report.repeat_command import RepeatCommand
 from sim.verify.report.rows import server_rows, unit_rows
-from sim.verify.saved.folder import OldSide, Saved, save
+from sim.verify.saved.model import OldSide, Saved
+from sim.verify.saved.writing import save
 from sim.verify.sharding import describe_shard, steps_of_shard
 from sim.verify.sources import Sources
 from sim.verify.steps.results import unfinished_run
 from sim.verify.steps.table import run_steps
-from sim.verify.upgrade.baseline import Baseline, Comparison
 
 if TYPE_CHECKING:
+    from sim.verify.checks.judge import VerifyEvidence
     from sim.verify.incremental.tracker import Tracker
+    from sim.verify.upgrade.baseline import Baseline, Comparison
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -114,6 +115,8 @@ def _prepare(context: Verification, request: VerifyRequest, tell: Callable[[Repo
         hooks = replace(hooks, on_results=_reporting_hook(replace(saved, asked=None), tell))
     comparison = None
     if request.baseline:
+        from sim.verify.upgrade.baseline import Comparison  # noqa: PLC0415 - only --against needs it
+
         comparison = Comparison.of(context, request.baseline)
         upgrade = comparison.upgrade
         hooks = replace(hooks, predict_upgrade=upgrade.predictions, after_last_step=upgrade.run_control)

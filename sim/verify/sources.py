@@ -3,24 +3,15 @@
 from __future__ import annotations
 
 import os
-import re
 import shlex
-import shutil
-import tempfile
-from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-
-import psutil
 
 from sim.errors import BadInput
 from sim.manifests.discover.chart_secrets import learn_named_values, values_of_setting
 from sim.manifests.discover.embedded import secrets_of_setting
-from sim.manifests.read.charts import DEFAULT_RELEASE, ChartOptions
-from sim.manifests.read.manifest_set import ManifestSet
-from sim.manifests.read.paths import read_paths
+from sim.manifests.read.chart_options import DEFAULT_RELEASE, ChartOptions
 from sim.manifests.read.streams import STANDARD_INPUT, is_pipe, read_pipe
 from sim.manifests.units.finding import Unit, chosen, find_units
 from sim.manifests.units.named import Named
@@ -29,10 +20,6 @@ from sim.support.programs import program_path
 from sim.support.redaction import GATE
 from sim.support.settings.deployments import NamedDeployment
 from sim.support.settings.project import Project, read_project
-from sim.topology.model import EnvironmentName, Topology
-from sim.topology.names import chosen_environment
-
-_SCRATCH = "sim-verify-"
 
 
 @dataclass(frozen=True, slots=True)
@@ -174,38 +161,3 @@ class Sources:
         for name, value in (*variables, *self.named.variables.items()):
             if "." not in name:
                 GATE.learn(secrets_of_setting(name, value))
-
-
-def likely_environment(topology: Topology, unit: Unit) -> EnvironmentName:
-    """The environment whose namespace has the most workloads, else the one that a path names, else the usual one."""
-    by_namespace = {environment.namespace: name for name, environment in topology.environments.items()}
-    for namespace, _ in Counter(workload.namespace for workload in unit.inventory.workloads).most_common():
-        if namespace in by_namespace:
-            return by_namespace[namespace]
-    for path in (*unit.values, *unit.paths):
-        words = re.split(r"[^a-z0-9]+", path.resolve().name.lower())
-        for name in topology.environments:
-            if any(len(word) > 2 and name.startswith(word) for word in words):
-                return name
-    return chosen_environment(topology)
-
-
-def read_rendered(files: Mapping[str, str], overlay: str) -> ManifestSet:
-    """The overlay of a tree that is given as text by file name. The places of its objects cannot be asked for."""
-    with scratch_folder() as folder:
-        for name, text in files.items():
-            (folder / name).parent.mkdir(parents=True, exist_ok=True)
-            (folder / name).write_text(text, encoding="utf-8")
-        return read_paths([folder / overlay])
-
-
-@contextmanager
-def scratch_folder() -> Iterator[Path]:
-    """A temporary folder. It is named after this process, so that the next can remove what a killed one has left."""
-    prefix = f"{_SCRATCH}{os.getuid()}-"
-    for leftover in Path(tempfile.gettempdir()).glob(f"{prefix}*"):
-        owner = leftover.name.removeprefix(prefix).partition("-")[0]
-        if owner.isdecimal() and not psutil.pid_exists(int(owner)):
-            shutil.rmtree(leftover, ignore_errors=True)
-    with tempfile.TemporaryDirectory(prefix=f"{prefix}{os.getpid()}-") as folder:
-        yield Path(folder).resolve()

@@ -9,8 +9,6 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-import psutil
-
 from sim.verify.report.time_spent import PhaseSpan, RunPhase
 
 
@@ -28,8 +26,15 @@ class Reading(NamedTuple):
 
 
 def _read_machine() -> Reading:
+    import psutil  # noqa: PLC0415 - steps 1 and 2 only read the clock
+
     times = psutil.cpu_times()
     return Reading(time.monotonic(), (times.idle + getattr(times, "iowait", 0.0)) / (os.cpu_count() or 1))
+
+
+def read_clock() -> Reading:
+    """For a run without a live step, whose report does not show how busy the machine was."""
+    return Reading(time.monotonic(), None)
 
 
 class _Lap(NamedTuple):

@@ -10,7 +10,7 @@ from pathlib import Path
 from sim.documented.record import RECORD_FILE
 from sim.support.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.verify.report.formats.document import JSON_FILE
-from sim.verify.saved.folder import EVIDENCE_FILE
+from sim.verify.saved.writing import EVIDENCE_FILE
 
 RECORDINGS = Path(__file__).parent
 SUFFIX = ".tar.xz"

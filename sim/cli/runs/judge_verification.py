@@ -19,8 +19,9 @@ from sim.result import Result
 from sim.verdict import Status
 from sim.verify.report.formats.document import JSON_FILE, render_json, stored_steps
 from sim.verify.report.write import PAGE_FILE, write_report
-from sim.verify.saved.folder import judge_folder, save
+from sim.verify.saved.folder import judge_folder
 from sim.verify.saved.merging import merge_folders
+from sim.verify.saved.writing import save
 
 
 def judge_verification(folder: Path, *, strict: bool, as_json: bool, everything: bool = False) -> int:

@@ -5,26 +5,32 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from sim.errors import BadInput
 from sim.report.folders import find_run
 from sim.support.settings.project import find_project
 from sim.verify.report.formats.document import JSON_FILE, stored_steps
 from sim.verify.sources import Sources
-from sim.verify.upgrade.baseline import Baseline
-from sim.verify.upgrade.revision import sources_at_revision
+
+if TYPE_CHECKING:
+    from sim.verify.upgrade.baseline import Baseline
 
 
 @contextmanager
 def baseline_of(against: Sequence[str], sources: Sources, *, deploys: bool) -> Iterator[Baseline | None]:
     """Yields what ``--against`` names. A revision is checked out for the time of the block. Raises BadInput."""
+    if not against:
+        yield None
+        return
+    from sim.verify.upgrade.baseline import Baseline  # noqa: PLC0415 - only --against needs the upgrade's modules
+    from sim.verify.upgrade.revision import sources_at_revision  # noqa: PLC0415
+
     name = " ".join(against)
     project = find_project()
     # A deployment is not compared with itself: then that name is a branch's.
     is_deployment = name in project.deployments and name != sources.named.name
-    if not against:
-        yield None
-    elif report := _named_report(against):
+    if report := _named_report(against):
         yield Baseline(name, stored_runs=stored_steps(report))
     elif not deploys:
         raise BadInput("With --context, --against takes an earlier report: sim deploys nothing there.")

@@ -12,7 +12,6 @@ from sim.cli import context_options, options
 from sim.cli.manifests.options import deployment_options
 from sim.cli.terminal.consent import yes_option
 from sim.cluster.shared.limits import RunLimits
-from sim.verify.report import write
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -96,7 +95,6 @@ class VerifyOptions:
 _MAX_JOBS = 16
 _FILE = click.Path(path_type=Path, dir_okay=False)
 _EXISTING_FILE = click.Path(path_type=Path, dir_okay=False, exists=True)
-COPIES = {form: file for form, (file, _) in write.WRITERS.items() if file != write.PAGE_FILE}
 _OPTIONS = (
     deployment_options,
     options.topology_option,

@@ -21,7 +21,6 @@ from sim.cli.verify.selection import chosen_drills, chosen_steps, chosen_workloa
 from sim.cli.verify.topology import Compared, compared_with
 from sim.errors import BadInput
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.target.reading import read_target
 from sim.manifests.units.finding import Unit
 from sim.result import Step, has_live_step
 from sim.servers.stores import SUPPLIED_KINDS
@@ -208,6 +207,8 @@ def with_target(live: LiveOptions, sources: Sources, project: Project) -> LiveOp
     settings = project.target_of(sources.named.name)
     if settings is None:
         return live
+    from sim.manifests.target.reading import read_target  # noqa: PLC0415 - only a target needs it
+
     target = read_target(settings)
     beside = []
     for name, other in sources.named_deployments().items():

@@ -10,11 +10,11 @@ from sim.cli.verify.options import VerifyOptions
 from sim.errors import BadInput
 from sim.manifests.discover.clusters import clusters_of
 from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.workload_names import names_of, shortest_name
 from sim.manifests.pods import may_lead_to_pods
 from sim.result import Step
 from sim.support.object_id import ObjectId
 from sim.support.problems import suggest
-from sim.verify.checks.repeats import names_of, shortest_name
 from sim.verify.events.operations import CRON_JOBS
 from sim.verify.options import NO_DRILLS
 

@@ -2,24 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from typing import TYPE_CHECKING
 
-from sim.cli.documented_manifests import kustomize_files
 from sim.cli.options import names_topology
 from sim.cli.verify.options import VerifyOptions
-from sim.documented.render.kustomize.layout import Layout
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.units.finding import Unit
 from sim.result import Step
 from sim.support.settings.project import find_project
-from sim.topology.load import read_topology_file
-from sim.topology.model import Topology
-from sim.topology.names import chosen_environment
-from sim.verify.checks.documented.resemblance import has_most_services, resembles
-from sim.verify.sources import likely_environment, read_rendered
+from sim.topology.outline import PACKAGED_OUTLINE
+from sim.verify.checks.documented.resemblance import resembles
+
+if TYPE_CHECKING:
+    from sim.topology.model import Topology
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,47 +37,15 @@ def compared_with(options: VerifyOptions, units: Sequence[Unit], steps: Sequence
     """Chooses the topology. One that nobody has named applies only to manifests of that platform. Raises BadInput."""
     if options.no_topology or not (find_project().compare or names_topology() or options.environment):
         return Compared()
-    document = read_topology_file(options.topology_path)
-    topology = document.topology
     first = units[0]
     is_named = options.topology_path or options.environment or list(steps) == [Step.DOCUMENTED]
-    if not (is_named or resembles(first.inventory, topology)):
+    if not (is_named or resembles(first.inventory, PACKAGED_OUTLINE)):
         return Compared(why_not="skipped: no topology was given, and these manifests are not the documented platform")
-    renderer = _Renderer(options, topology, first)
+    from sim.cli.verify.documented import Renderer  # noqa: PLC0415 - only a topology needs the documented platform
+    from sim.topology.load import read_topology_file  # noqa: PLC0415
+
+    document = read_topology_file(options.topology_path)
+    renderer = Renderer(options, document.topology, first)
     if Step.DOCUMENTED in steps:
         renderer.start(first)  # while step 1 waits for its API server
-    return Compared(topology, document.text, renderer.environment_of(first), renderer.documented)
-
-
-class _Renderer:
-    """Renders the topology's own manifests in the background, once for each environment."""
-
-    def __init__(self, options: VerifyOptions, topology: Topology, first: Unit) -> None:
-        self._options = options
-        self._topology = topology
-        self._first = first
-        self._pool = ThreadPoolExecutor(1)
-        self._renderings: dict[str, Future[ManifestSet]] = {}
-
-    def environment_of(self, unit: Unit) -> str:
-        named = self._options.environment if unit is self._first else ""
-        return chosen_environment(self._topology, named or likely_environment(self._topology, unit))
-
-    def start(self, unit: Unit) -> Future[ManifestSet]:
-        environment = self.environment_of(unit)
-        if environment not in self._renderings:
-            self._renderings[environment] = self._pool.submit(self._render, environment)
-        return self._renderings[environment]
-
-    def documented(self, unit: Unit) -> ManifestSet | None:
-        """The manifests for that unit's environment; None for a further unit that is just a part of the platform."""
-        if unit is self._first or has_most_services(unit.inventory, self._topology):
-            return self.start(unit).result()
-        return None
-
-    @cached_property
-    def _files(self) -> Mapping[str, str]:
-        return kustomize_files(self._options.topology_path)[0]
-
-    def _render(self, environment: str) -> ManifestSet:
-        return read_rendered(self._files, Layout.of(self._topology).overlays[environment])
+    return Compared(document.topology, document.text, renderer.environment_of(first), renderer.documented)

@@ -9,7 +9,8 @@ from contextlib import contextmanager
 from dataclasses import replace
 
 from sim.cluster.api import CONFLICT, Context, KubernetesApi
-from sim.cluster.drilled import IN_NEW_NAMESPACES, Undo
+from sim.cluster.capabilities import IN_NEW_NAMESPACES
+from sim.cluster.drilled import Undo
 from sim.cluster.ephemeral import egress
 from sim.cluster.ephemeral.removal import HOME_ROLE, remove
 from sim.cluster.ephemeral.site import DeploySite

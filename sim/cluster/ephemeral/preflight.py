@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sim.cluster.api import KubernetesApi
-from sim.cluster.drilled import Activity
+from sim.cluster.capabilities import Activity
 from sim.cluster.permissions import RBAC, Disruption, Permission, permissions
 from sim.cluster.resources import Object
 from sim.cluster.shared.consent import lacking, lacking_permissions

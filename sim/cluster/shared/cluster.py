@@ -10,7 +10,8 @@ from dataclasses import dataclass
 from typing import NoReturn
 
 from sim.cluster.api import KubernetesApi
-from sim.cluster.drilled import ON_EXISTING_WORKLOADS, KeptCluster, Provided, Undo, Work, is_stand_in
+from sim.cluster.capabilities import ON_EXISTING_WORKLOADS
+from sim.cluster.drilled import KeptCluster, Provided, Undo, Work, is_stand_in
 from sim.cluster.permissions import RBAC, Disruption
 from sim.cluster.probing import own_pods
 from sim.cluster.processes import ShellProcesses

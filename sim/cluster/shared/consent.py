@@ -7,7 +7,8 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
 from sim.cluster.api import FORBIDDEN, UNAUTHORIZED, KubernetesApi
-from sim.cluster.drilled import Activity, Work
+from sim.cluster.capabilities import Activity
+from sim.cluster.drilled import Work
 from sim.cluster.permissions import Disruption, Permission
 from sim.cluster.resources import NAMESPACES, NODES, Object, name_of, uid_of
 from sim.cluster.shared.roles import missing_permissions

@@ -6,7 +6,8 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from sim.cluster.api import REVIEWS, KubernetesApi
-from sim.cluster.drilled import Activity, Work
+from sim.cluster.capabilities import Activity
+from sim.cluster.drilled import Work
 from sim.cluster.permissions import IN_PODS, RBAC, Disruption, Permission, permissions
 from sim.cluster.resources import Object
 

@@ -6,19 +6,22 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from sim import result
 from sim.facts import Facts
-from sim.manifests.audit.answers import ServerAnswers
 from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.model import Audit, AuditRule, Remark, Severity
-from sim.manifests.audit.refusals import with_answers
 from sim.manifests.audit.rules.reading import REFUSED, RULE_OF_CAUSE, SERVER_WARNING
 from sim.manifests.audit.rules.table import RULES
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.manifest_set import ManifestSet, Unread, UnreadCause
 from sim.result import Details, Origin, Place, Result
 from sim.verdict import Status
+
+if TYPE_CHECKING:
+    from sim.manifests.audit.answers import ServerAnswers
+
 
 __all__ = ["REFUSED", "RULES", "Audit", "audit_set", "auditor_of", "in_order", "rank_of"]
 
@@ -45,6 +48,8 @@ def _audit(
 ) -> Audit:
     found = audited.found
     if answers is not None:
+        from sim.manifests.audit.refusals import with_answers  # noqa: PLC0415 - only an API server answers
+
         remarks = with_answers(remarks, answers, audited)
     unread = [_unread(source, base) for source in (*found.unread, *found.ignored)]
     findings = [result for result in unread if result.status is Status.FAIL]

@@ -13,7 +13,6 @@ from functools import cache
 
 from sim.manifests.discover.model import Workload
 from sim.manifests.pods import Pods, names_single_pods, of_workloads, pod_labels
-from sim.policies.matching import port_spans
 from sim.policies.objects import (
     EVERYTHING,
     NAMESPACE_NAME_LABEL,
@@ -159,6 +158,8 @@ def by_name_only(wanted: LabelSelector) -> LabelSelector:
 
 
 def _has_port(rule: PolicyRule, target: Pod | None, port: int | None) -> bool:
+    from sim.policies.matching import port_spans  # noqa: PLC0415 - only a NetworkPolicy needs it
+
     spans = (span for port in rule.ports if port.protocol is Protocol.TCP for span in port_spans(port, target))
     return port is None or not rule.ports or any(low <= port <= high for low, high in spans)
 

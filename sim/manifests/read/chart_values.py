@@ -81,3 +81,7 @@ def document_in(text: str) -> MarkedDocument:
 
 def text_of(file: Path) -> str:
     return read_text(file, ManifestErrors(file)) or ""
+
+
+def line_at(place: Location) -> str:
+    return "".join(text_of(place.file).split("\n")[place.line - 1 : place.line])

@@ -7,9 +7,9 @@ import os
 import re
 import subprocess
 import tempfile
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -22,10 +22,11 @@ from sim.manifests.discover.chart_secrets import (
 )
 from sim.manifests.discover.unread_secrets import secrets_in_text
 from sim.manifests.read.chart_dependencies import Chart, with_dependencies
-from sim.manifests.read.chart_values import document_of, ignored_values, require_shallow_values, text_of
+from sim.manifests.read.chart_options import ChartOptions
+from sim.manifests.read.chart_values import document_of, ignored_values, line_at, require_shallow_values, text_of
 from sim.manifests.read.documents import parse_objects
 from sim.manifests.read.manifest_set import Beyond, Location, Manifest, ManifestSet, Release, Unread, UnreadCause
-from sim.manifests.read.pipelines import given_by_pipeline, is_misspelt_value, left_empty, line_at
+from sim.manifests.read.pipelines import given_by_pipeline, is_misspelt_value, left_empty
 from sim.manifests.read.placeholders import made_up
 from sim.manifests.read.preconditions import BUILT_IN_KINDS, apis_asked_for, has_remote_schema, value_asked_for
 from sim.manifests.read.renderings import Renderings
@@ -35,7 +36,6 @@ from sim.manifests.read.values import mapping
 from sim.nesting import TooDeepError
 from sim.not_checked import NotChecked
 from sim.support.marked_yaml import Plain
-from sim.support.programs import program_path
 from sim.support.redaction import GATE
 
 TIMEOUT_S = 120
@@ -58,37 +58,7 @@ _VERSION_TO_COME = re.compile(r"""^version: *(?:''|""|["']?[A-Z_$@]+["']?)?[ \r]
 _SYNTAX_ERROR = re.compile(r"parse error at|cannot load|validation: chart|failed to parse")
 _BEYOND_HELM = "exceeded max depth"
 _MOST_MADE_UP = 20
-DEFAULT_RELEASE = "release-name"
 _ADVICE = re.compile(r"\s*Use --debug flag.*")
-
-
-@dataclass(frozen=True, slots=True)
-class ChartOptions:
-    """How charts are rendered.
-
-    ``helm`` returns the program's path, and is called only if there is a chart. ``values`` go to every chart.
-    ``settings`` are those of ``--set``. ``inline``: the values that a GitOps object has, each with helm's flag for a
-    setting or else as YAML. ``is_complete``: nobody adds values when it is installed. ``pull``: dependencies may be
-    downloaded. ``application``: the Argo CD Application that renders it. Without ``has_defaults``, its
-    ``values.yaml`` is not read. ``is_named``: the user has named this release.
-    """
-
-    values: Sequence[Path] = ()
-    release: str = DEFAULT_RELEASE
-    helm: Callable[[], str | Path] = partial(program_path, "helm")  # noqa: RUF009 - a function, no value
-    settings: Sequence[str] = ()
-    inline: Sequence[tuple[str, str]] = ()
-    is_complete: bool = False
-    pull: bool = False
-    application: Manifest | None = None
-    is_upgrade: bool = False
-    has_defaults: bool = True
-    is_named: bool = False
-
-    @property
-    def has_settings(self) -> bool:
-        """Whether anything but a values file overrides the defaults. A GitOps object means even those."""
-        return bool(self.settings or self.inline or self.is_complete)
 
 
 def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestSet:

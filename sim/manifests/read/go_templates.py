@@ -8,8 +8,10 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from sim.errors import BadInput
+from sim.manifests.read.chart_options import ChartOptions
 from sim.manifests.read.chart_values import document_in
-from sim.manifests.read.charts import CHART_FILE, ChartOptions, run_helm
+from sim.manifests.read.charts import run_helm
+from sim.manifests.read.repository import CHART_FILE
 from sim.manifests.read.values import entries, texts
 from sim.support.marked_yaml import Plain
 from sim.support.plain import at

@@ -10,10 +10,8 @@ from functools import partial
 from pathlib import Path
 
 from sim.errors import BadInput
-from sim.manifests.read.builds import read_builds
-from sim.manifests.read.chart_dependencies import local_dependencies
+from sim.manifests.read.chart_options import ChartOptions
 from sim.manifests.read.chart_values import text_of
-from sim.manifests.read.charts import CHART_FILE, ChartOptions, read_chart
 from sim.manifests.read.documents import Parsed, ParseError, Prepare, parse_objects
 from sim.manifests.read.files import ManifestErrors, found_files, read_text
 from sim.manifests.read.kinds import is_cluster_wide
@@ -21,6 +19,7 @@ from sim.manifests.read.kustomizations import BuildInputs, kustomization_in, sou
 from sim.manifests.read.manifest_set import FieldPath, Location, Manifest, ManifestSet, Unread, UnreadCause, join_sets
 from sim.manifests.read.patches import is_named_like_a_patch, is_patch
 from sim.manifests.read.recognising import may_be_manifest
+from sim.manifests.read.repository import CHART_FILE
 from sim.manifests.workloads import WORKLOADS
 from sim.support.redaction import GATE
 from sim.support.wording import some
@@ -46,15 +45,18 @@ _TEMPLATE_SUFFIXES = (".tmpl", ".tpl", ".template", ".in", ".j2", ".erb", ".envs
 def read_paths(
     paths: Sequence[Path], charts: ChartOptions | None = None, *, namespace: str = "", prepare: Prepare = str
 ) -> ManifestSet:
-    """Everything under ``paths``. Objects without a namespace get ``namespace``, as with ``kubectl -n``.
+    """Reads everything under ``paths``. Objects without a namespace get ``namespace``, as with ``kubectl -n``.
 
     What does not build or parse is in the result's ``unread``, and the rest is read. Raises BadInput only for a wrong
     argument: a path that does not exist or has too many files, a Component, values without a chart, or nesting beyond
-    the limit. Raises RigError when kubectl or helm is needed and cannot be had.
+    the limit. Raises RigError when kubectl or helm is needed and is not available.
     """
     charts = charts or ChartOptions()
     roots = existing(paths, charts)
-    parts = [part for root in roots for part in read_found(find_sources(root, charts), charts, namespace, prepare)]
+    parts: list[ManifestSet] = []
+    for root in roots:
+        sources = find_sources(root, charts)
+        parts += read_found(sources, charts, namespace, prepare)
     return deployed_together(roots, parts, charts)
 
 
@@ -70,26 +72,35 @@ def existing(paths: Sequence[Path], charts: ChartOptions) -> list[Path]:
 def deployed_together(roots: Sequence[Path], parts: Sequence[ManifestSet], charts: ChartOptions) -> ManifestSet:
     """Joins the parts into one deployment. Raises BadInput if there are values but no chart."""
     whole = join_sets(roots, parts)
-    GATE.learn_names(name for path in (*roots, *whole.entries, *charts.values) for name in path.parts)
+    # Reports show these paths, so redaction must not take one of their names for a secret.
+    names: list[str] = []
+    for path in (*roots, *whole.entries, *charts.values):
+        names += path.parts
+    GATE.learn_names(names)
     if charts.values and not any(entry.name == CHART_FILE for entry in whole.entries):
         raise BadInput("Values are given, but no Helm chart.", next_step=f"name the folder that has {CHART_FILE}")
     return replace(whole, ignored=list(_without_shared_values(whole)))
 
 
-def _without_shared_values(found: ManifestSet) -> Iterator[Unread]:
-    """Of the charts that get a values file, one that reads a key is enough. A key that none reads is there once."""
-    getting: dict[Path, set[Path]] = defaultdict(set)
-    for manifest in found.read:
-        for file in manifest.release.values if manifest.release else ():
-            getting[file].add(manifest.part)
-    ignoring: dict[tuple[Path, FieldPath], list[Unread]] = defaultdict(list)
-    for remark in found.ignored:
+def _without_shared_values(manifests: ManifestSet) -> Iterator[Unread]:
+    """Yields the remarks on what is ignored, where several charts may share a values file.
+
+    A key of such a file is ignored only if none of its charts reads it, and is then reported once.
+    """
+    charts_by_values_file: dict[Path, set[Path]] = defaultdict(set)
+    for manifest in manifests.read:
+        if manifest.release:
+            for file in manifest.release.values:
+                charts_by_values_file[file].add(manifest.part)
+    remarks_by_key: dict[tuple[Path, FieldPath], list[Unread]] = defaultdict(list)
+    for remark in manifests.ignored:
         if remark.ignored_by:
-            ignoring[remark.location.file, remark.path].append(remark)
+            remarks_by_key[remark.location.file, remark.path].append(remark)
         else:
             yield remark
-    for (file, _), remarks in ignoring.items():
-        if getting[file] <= {remark.ignored_by for remark in remarks}:
+    for (file, _), remarks in remarks_by_key.items():
+        ignoring_charts = {remark.ignored_by for remark in remarks}
+        if charts_by_values_file[file] <= ignoring_charts:
             yield remarks[0]
 
 
@@ -116,26 +127,49 @@ def find_sources(root: Path, options: ChartOptions, skip: Callable[[Path], bool]
         return FoundSources(root, charts=[folder])
     sources = sources_of(root, ManifestErrors(root), skip)
     charts = {file.parent for file in sources.files if file.name == CHART_FILE}
-    inner = {dependency for chart in charts for dependency in local_dependencies(chart) if dependency != chart}
-    inner = inner if inner < charts or not charts <= inner else set()  # a circle is reported when it is rendered
-    values = {value.resolve() for value in options.values}
+    values_files = {file.resolve() for file in options.values}
+
+    def is_outside_of_charts(path: Path) -> bool:
+        return charts.isdisjoint(path.parents)
+
     return FoundSources(
         root=root,
-        builds={folder: inputs for folder, inputs in sources.builds.items() if charts.isdisjoint(folder.parents)},
-        charts=[chart for chart in sorted(charts - inner) if charts.isdisjoint(chart.parents)],
-        files=[file for file in sources.files if charts.isdisjoint(file.parents) and file not in values],
+        builds={folder: inputs for folder, inputs in sources.builds.items() if is_outside_of_charts(folder)},
+        charts=[chart for chart in sorted(charts - _subcharts(charts)) if is_outside_of_charts(chart)],
+        files=[file for file in sources.files if is_outside_of_charts(file) and file not in values_files],
         notes=sources.notes,
         used=sources.used,
     )
 
 
-def template_files(found: FoundSources, skip: Callable[[Path], bool]) -> list[Path]:
+def _subcharts(charts: set[Path]) -> set[Path]:
+    """The local charts that these depend on. Helm renders them as a part of their parents."""
+    if not charts:
+        return set()
+    from sim.manifests.read.chart_dependencies import local_dependencies  # noqa: PLC0415 - only a chart needs it
+
+    subcharts = set()
+    for chart in charts:
+        for dependency in local_dependencies(chart):
+            if dependency != chart:
+                subcharts.add(dependency)
+    if charts <= subcharts:  # a cycle would leave no chart at all; it is reported when they are rendered
+        return set()
+    return subcharts
+
+
+def template_files(sources: FoundSources, skip: Callable[[Path], bool]) -> list[Path]:
     """The files outside of charts and kustomizations that look like manifests, and that a pipeline fills in."""
-    if not found.root.is_dir():
+    if not sources.root.is_dir():
         return []
-    files = found_files(found.root, bounded=False, skip=skip, suffixes=_TEMPLATE_SUFFIXES)
-    own = (file for file in files if file.suffix in _TEMPLATE_SUFFIXES and found.builds.keys().isdisjoint(file.parents))
-    return [file for file in own if not _is_in_chart(file) and may_be_manifest(text_of(file))]
+    templates = []
+    for file in found_files(sources.root, bounded=False, skip=skip, suffixes=_TEMPLATE_SUFFIXES):
+        if file.suffix not in _TEMPLATE_SUFFIXES:
+            continue
+        is_in_kustomization = not sources.builds.keys().isdisjoint(file.parents)
+        if not is_in_kustomization and not _is_in_chart(file) and may_be_manifest(text_of(file)):
+            templates.append(file)
+    return templates
 
 
 def unread_templates(templates: Sequence[Path]) -> Iterator[Unread]:
@@ -155,48 +189,90 @@ def _is_in_chart(file: Path) -> bool:
     return any((folder / CHART_FILE).is_file() for folder in file.parents)
 
 
-def read_found(found: FoundSources, options: ChartOptions, namespace: str, prepare: Prepare = str) -> list[ManifestSet]:
-    """A set for each build, chart and file, and a last one with the notes."""
-    parts = [*read_builds(found.builds, prepare), *(read_chart(chart, options, namespace) for chart in found.charts)]
-    files = [read_file(file, prepare, named=found.root) for file in found.files]
-    skipped: dict[str, list[str]] = defaultdict(list)
-    for read in _without_patches(found, files, parts):
-        file = read.paths[0]
-        if found.is_deployed and _ENCRYPTED in read.notes:
+def read_found(
+    sources: FoundSources, options: ChartOptions, namespace: str, prepare: Prepare = str
+) -> list[ManifestSet]:
+    """Reads the sources: a set for each kustomization, chart and file, and a last one with the notes."""
+    parts = _build_and_render(sources, options, namespace, prepare)
+    files = [read_file(file, prepare, named=sources.root) for file in sources.files]
+    skipped_by_reason: dict[str, list[str]] = defaultdict(list)
+    for manifests in _without_patches(sources, files, parts):
+        file = manifests.paths[0]
+        if sources.is_deployed and _ENCRYPTED in manifests.notes:
             parts.append(_encrypted(file))
             continue
-        for why in read.notes:
-            skipped[why].append(ManifestErrors(found.root).shown(file))
-        parts.append(replace(read, notes=()))
-    notes = [*found.notes, *(f"skipped, because {why} {some(names, _LISTED_FILES)}" for why, names in skipped.items())]
-    parts.append(ManifestSet([found.root], (), notes=notes, used=frozenset(found.used)))
+        for reason in manifests.notes:
+            skipped_by_reason[reason].append(ManifestErrors(sources.root).shown(file))
+        parts.append(replace(manifests, notes=()))
+    notes = list(sources.notes)
+    for reason, names in skipped_by_reason.items():
+        notes.append(f"skipped, because {reason} {some(names, _LISTED_FILES)}")
+    parts.append(ManifestSet([sources.root], (), notes=notes, used=frozenset(sources.used)))
     return [in_namespace(part, namespace) for part in parts]
 
 
+def _build_and_render(
+    sources: FoundSources, options: ChartOptions, namespace: str, prepare: Prepare
+) -> list[ManifestSet]:
+    """Runs Kustomize on each kustomization, and Helm on each chart."""
+    parts: list[ManifestSet] = []
+    if sources.builds:
+        from sim.manifests.read.builds import read_builds  # noqa: PLC0415 - only a kustomization needs it
+
+        parts += read_builds(sources.builds, prepare)
+    if sources.charts:
+        from sim.manifests.read.charts import read_chart  # noqa: PLC0415 - only a chart needs it
+
+        for chart in sources.charts:
+            parts.append(read_chart(chart, options, namespace))
+    return parts
+
+
 def _without_patches(
-    found: FoundSources, files: Sequence[ManifestSet], others: Sequence[ManifestSet]
-) -> Iterator[ManifestSet]:
+    sources: FoundSources, files: Sequence[ManifestSet], built: Sequence[ManifestSet]
+) -> list[ManifestSet]:
     """Empties the files that look whole, but are named like patches and have only objects that others have too.
 
     In a search, their name is enough unless they have a workload: what they patch may be installed from elsewhere.
     """
-    suspects = {read.paths[0] for read in files if read.paths[0] != found.root and is_named_like_a_patch(read.paths[0])}
-    rest = (read for read in (*files, *others) if suspects and read.paths[0] not in suspects)
-    patchable = {(manifest.id.kind, manifest.id.name) for read in rest for manifest in read.read}
-    for read in files:
-        if read.paths[0] in suspects and read.read:
-            own = {(manifest.id.kind, manifest.id.name) for manifest in read.read}
-            is_meant_whole = found.is_deployed or any(
-                kind in {*WORKLOADS, "Service"} or "patch" in name for kind, name in own
-            )
-            if own <= patchable or not is_meant_whole:
-                yield ManifestSet(read.paths, (), notes=[_PATCHES])
-                continue
-        yield read
+    suspects = set()
+    for manifests in files:
+        file = manifests.paths[0]
+        if file != sources.root and is_named_like_a_patch(file):
+            suspects.add(file)
+    if not suspects:
+        return list(files)
+    patchable: set[tuple[str, str]] = set()
+    for manifests in (*files, *built):
+        if manifests.paths[0] not in suspects:
+            patchable |= _kinds_and_names(manifests)
+    kept = []
+    for manifests in files:
+        if manifests.paths[0] in suspects and _has_only_patches(manifests, patchable, is_deployed=sources.is_deployed):
+            kept.append(ManifestSet(manifests.paths, (), notes=[_PATCHES]))
+        else:
+            kept.append(manifests)
+    return kept
+
+
+def _kinds_and_names(manifests: ManifestSet) -> set[tuple[str, str]]:
+    return {(manifest.id.kind, manifest.id.name) for manifest in manifests.read}
+
+
+def _has_only_patches(manifests: ManifestSet, patchable: set[tuple[str, str]], *, is_deployed: bool) -> bool:
+    """Whether a file that is named like a patch is one."""
+    objects = _kinds_and_names(manifests)
+    if not objects:
+        return False
+    if objects <= patchable:
+        return True
+    # In an object's name, "patch" explains the name of its file, as for a Job that patches a webhook.
+    looks_whole = any(kind in {*WORKLOADS, "Service"} or "patch" in name for kind, name in objects)
+    return not (is_deployed or looks_whole)
 
 
 def _encrypted(file: Path) -> ManifestSet:
-    """Such a file has Secrets, as a rule, and so excuses no missing pod or Service."""
+    """Reports an encrypted file as unread. As a rule it has Secrets, so it excuses no missing pod or Service."""
     message = f"{file.name} is encrypted, and was not read"
     unread = Unread(UnreadCause.UNAVAILABLE, Location(file), message, "decrypt it first", names=frozenset())
     return ManifestSet([file], (), [unread], entries=frozenset({file}))
@@ -205,16 +281,18 @@ def _encrypted(file: Path) -> ManifestSet:
 def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) -> ManifestSet:
     """Reads one file's objects.
 
-    It has a note if it has documents that are no objects. Unless it was ``named``, it may be any other file.
-    Without that argument a GitOps object applies it, so that it is no patch.
+    ``named`` is the path that the user gave: this file, or a folder in which a search found it. A file from a search
+    is skipped, with a note, if it is a patch or no manifest. None means that a GitOps object applies the file.
     """
     errors = ManifestErrors(file)
     entries = frozenset({file})
     text = read_text(file, errors)
-    if file != named and (what := _why_no_manifest(file, text, named)) is not None:
-        if what == _ENCRYPTED and named is None:
+    if file != named:
+        reason = _why_no_manifest(file, text, named)
+        if reason == _ENCRYPTED and named is None:
             return _encrypted(file)
-        return ManifestSet([file], (), notes=[what] if what else [])
+        if reason is not None:
+            return ManifestSet([file], (), notes=[reason] if reason else [])
     if text is None:
         failures = [Unread(UnreadCause.INVALID, Location(file, at.line), why) for _, at, why in errors.found]
         return ManifestSet([file], (), failures, entries=entries)
@@ -234,8 +312,9 @@ def read_file(file: Path, prepare: Prepare = str, *, named: Path | None = None) 
         for document in parsed.objects
     ]
     failures = [failure_of(file, error, is_named=named in {file, file.parent}) for error in parsed.errors]
-    if template := next((failure for failure in failures if failure.is_template), None):
-        failures = [template]  # its other errors only follow from that
+    templates = [failure for failure in failures if failure.is_template]
+    if templates:
+        failures = templates[:1]  # its other errors only follow from that
     return ManifestSet([file], manifests, failures, [_OTHER_DOCUMENTS] if parsed.others else [], entries=entries)
 
 
@@ -268,31 +347,35 @@ def _locate(file: Path, written: Parsed, path: FieldPath) -> Location:
 
 
 def failure_of(file: Path, error: ParseError, *, is_named: bool) -> Unread:
+    """Explains a parse error: a repeated key, a template that must be rendered first, or else invalid YAML."""
     place = Location(file, error.line)
     names = frozenset(_WORD.findall(error.text))
     invalid = Unread(UnreadCause.INVALID, place, error.message, names=names, path=error.path)
-    if error.repeated_key:  # kustomize refuses that, but kubectl takes the later value without a word
+    if error.repeated_key:  # kustomize rejects that, but kubectl silently uses the later value
         next_step = "remove one of them: the earlier has no effect"
         return replace(invalid, next_step=next_step, doubtful=True, names=frozenset(), was_read=True)
     if _APPLICATION_SET.search(error.text):  # its templates work only inside strings
         return invalid
-    action = _ACTION.search(error.text)
-    if action:
-        place = Location(file, error.offset + error.text.count("\n", 0, action.start()) + 1)
+    helm_action = _ACTION.search(error.text)
+    if helm_action:
+        place = Location(file, error.offset + error.text.count("\n", 0, helm_action.start()) + 1)
         next_step = f"name the folder that has {CHART_FILE}, or the output of 'helm template'"
         cause = UnreadCause.NOT_BUILT if is_named else UnreadCause.UNAVAILABLE
         message = "a Helm template, which must be rendered first"
         return Unread(cause, place, message, next_step, names=names, is_template=True)
-    written = "".join(error.text.split("\n")[error.line - error.offset - 1 : error.line - error.offset])
-    if _VARIABLE.search(written) or "{%" in error.text:
+    line_in_document = error.line - error.offset
+    failing_line = "".join(error.text.split("\n")[line_in_document - 1 : line_in_document])
+    if _VARIABLE.search(failing_line) or "{%" in error.text:
         message = "a template, which is not a manifest until it is rendered"
         return Unread(UnreadCause.UNAVAILABLE, place, message, "name the rendered file", names=names, is_template=True)
     return invalid
 
 
-def in_namespace(found: ManifestSet, namespace: str) -> ManifestSet:
-    """Objects without a namespace get that one."""
-    return replace(found, read=[_in_namespace(manifest, namespace) for manifest in found.read]) if namespace else found
+def in_namespace(manifests: ManifestSet, namespace: str) -> ManifestSet:
+    """Puts the objects that have no namespace into this one."""
+    if not namespace:
+        return manifests
+    return replace(manifests, read=[_in_namespace(manifest, namespace) for manifest in manifests.read])
 
 
 def _in_namespace(manifest: Manifest, namespace: str) -> Manifest:

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from sim.manifests.read.chart_values import document_of, text_of
+from sim.manifests.read.chart_values import document_of, line_at, text_of
 from sim.manifests.read.manifest_set import Location
 from sim.manifests.read.repository import Repository
 from sim.servers.discovered.container import parse_image
@@ -60,10 +60,6 @@ def left_empty(chart: Path, values_files: Sequence[Path], failure: Location) -> 
         return sorted(read)
     scripts = map(text_of, Repository.around(chart).scripts)
     return sorted(empty.intersection(name for text in scripts if "--set" in text for name in _ASSIGNED.findall(text)))
-
-
-def line_at(place: Location) -> str:
-    return "".join(text_of(place.file).split("\n")[place.line - 1 : place.line])
 
 
 def _values_by_name(chart: Path, values_files: Sequence[Path]) -> dict[str, Plain]:

@@ -19,7 +19,8 @@ from sim.manifests.read.documents import parse_objects
 from sim.manifests.read.go_templates import render_templates
 from sim.manifests.read.manifest_set import Manifest, ManifestSet, Unread
 from sim.manifests.read.values import entries, mapping, selector
-from sim.manifests.units.target import Deployer, Scope, SourceFolder, elsewhere
+from sim.manifests.units.scope import Scope
+from sim.manifests.units.target import Deployer, SourceFolder, elsewhere
 from sim.support.marked_yaml import Plain, plain_yaml
 from sim.support.settings.journeys import texts_in
 

@@ -12,17 +12,17 @@ from functools import partial
 from pathlib import Path
 
 from sim.manifests.read.chart_values import document_of
-from sim.manifests.read.charts import CHART_FILE, read_chart
+from sim.manifests.read.charts import read_chart
 from sim.manifests.read.files import SUFFIXES, found_files
 from sim.manifests.read.kustomizations import kustomization_in
 from sim.manifests.read.kustomize import Recipe
 from sim.manifests.read.manifest_set import FieldPath, Manifest, ManifestSet, Unread, UnreadCause
 from sim.manifests.read.paths import in_namespace
 from sim.manifests.read.placeholders import substituted
-from sim.manifests.read.repository import Repository
+from sim.manifests.read.repository import CHART_FILE, Repository
+from sim.manifests.units.scope import Scope
 from sim.manifests.units.target import (
     Deployer,
-    Scope,
     SourceFolder,
     as_one_setting,
     beyond_the_limit,

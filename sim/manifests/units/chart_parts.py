@@ -6,15 +6,16 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from sim.manifests.read.charts import CHART_FILE, DEFAULT_RELEASE, ChartOptions, read_chart
+from sim.manifests.read.chart_options import DEFAULT_RELEASE, ChartOptions
+from sim.manifests.read.charts import read_chart
 from sim.manifests.read.installers import Installation, installations_of
 from sim.manifests.read.manifest_set import Location, ManifestSet, Unread, UnreadCause
 from sim.manifests.read.paths import in_namespace
 from sim.manifests.read.recognising import environment_in, environment_named
-from sim.manifests.read.repository import Repository
+from sim.manifests.read.repository import CHART_FILE, Repository
 from sim.manifests.units.part import VALUES_FILE, Guess, Part, variant_of
 from sim.manifests.units.release_names import release_name_for
-from sim.manifests.units.target import Scope
+from sim.manifests.units.scope import Scope
 from sim.support.settings.deployments import HelmRelease
 
 _VALUES_FOLDERS = ("values", "envs", "environments")

@@ -13,9 +13,10 @@ from sim.manifests.read.chart_values import text_of
 from sim.manifests.read.manifest_set import Manifest, ManifestSet, join_sets
 from sim.manifests.read.recognising import OF_ENVIRONMENTS, environment_named
 from sim.manifests.units.chart_parts import chart_parts
-from sim.manifests.units.following import Branch, deployers_in, folders_named, follow
+from sim.manifests.units.following import Branch, folders_named, follow
+from sim.manifests.units.gitops import deployers_in
 from sim.manifests.units.part import Part, Root, variant_of
-from sim.manifests.units.target import Scope
+from sim.manifests.units.scope import Scope
 
 _APPLICATION = re.compile(r"^kind: Application(?:Set)?\s*$", re.MULTILINE)
 

@@ -1,11 +1,11 @@
-"""From the paths that the user names to the units in them."""
+"""Finds the units in the paths that the user names: the sets of manifests that are deployed together."""
 
 from __future__ import annotations
 
 import os
 import re
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from pathlib import Path
@@ -13,7 +13,7 @@ from pathlib import Path
 from sim.errors import BadInput
 from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.inventory import Inventory, discover
-from sim.manifests.read.charts import ChartOptions
+from sim.manifests.read.chart_options import ChartOptions
 from sim.manifests.read.encrypted import with_generated_values
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.manifest_set import Beyond, FieldPath, Manifest, ManifestSet, join_sets
@@ -35,13 +35,13 @@ from sim.manifests.read.recognising import (
     names_development,
 )
 from sim.manifests.read.repository import Repository
-from sim.manifests.units.following import deployers_in
+from sim.manifests.units.gitops import deployers_in
 from sim.manifests.units.grouping import PartGroup, defined_words, is_workload
-from sim.manifests.units.named import Named, by_cluster, read_named
+from sim.manifests.units.named import Named, by_cluster
 from sim.manifests.units.part import Guess, Part, Root, variant_of
 from sim.manifests.units.parts import read_parts
 from sim.manifests.units.roots import grouped_as_deployed
-from sim.manifests.units.target import Scope
+from sim.manifests.units.scope import Scope
 from sim.nesting import require_shallow_settings
 from sim.result import NOWHERE, Place
 from sim.support.object_id import ObjectId
@@ -73,14 +73,17 @@ class Unit:
 
     @property
     def guesses(self) -> list[Guess]:
-        return [guess for part in self.parts for guess in part.guesses]
+        guesses: list[Guess] = []
+        for part in self.parts:
+            guesses += part.guesses
+        return guesses
 
     @cached_property
     def inventory(self) -> Inventory:
-        def locate(known: ObjectId, path: FieldPath) -> Place:
-            if known not in self.manifests.manifests:  # an operator makes it
+        def locate(object_id: ObjectId, path: FieldPath) -> Place:
+            if object_id not in self.manifests.manifests:  # an operator makes it
                 return NOWHERE
-            location = self.manifests.locate(known, *path)
+            location = self.manifests.locate(object_id, *path)
             return Place(location.relative_to(self.base), location.line)
 
         return replace(discover(self.manifests.objects, locate), beyond=self.manifests.beyond)
@@ -102,8 +105,11 @@ class Unit:
     @property
     def values_files(self) -> set[Path]:
         """Returns ``values``, and the files that its GitOps objects give to their charts."""
-        releases = (manifest.release for manifest in self.manifests.read if manifest.release)
-        return {*(file.resolve() for file in self.values), *(file for release in releases for file in release.values)}
+        files = {file.resolve() for file in self.values}
+        for manifest in self.manifests.read:
+            if manifest.release:
+                files.update(manifest.release.values)
+        return files
 
     @property
     def is_example(self) -> bool:
@@ -121,122 +127,168 @@ def find_units(
     *,
     named: Named | None = None,
 ) -> list[Unit]:
-    """At least one, which may be empty. Only a single path is searched. Raises BadInput as ``read_paths`` does."""
-    roots, base, named = existing(paths, charts), base.resolve(), named or Named()
+    """Returns at least one unit, which may be empty. Raises BadInput as ``read_paths`` does.
+
+    A single path is searched for units. Several paths, and all that is ``named``, are deployed together.
+    """
+    roots = existing(paths, charts)
+    base = base.resolve()
+    named = named or Named()
     for setting in charts.settings:
         require_shallow_settings(setting, "A name of --set")
     if not (roots or named.releases or named.streams):
         return [Unit("", ManifestSet((), ()), base)]
-    variables = {**named.variables, **dict(setting.split("=", 1) for setting in charts.settings if "=" in setting)}
-    inside = next(iter((*roots, *(release.chart.resolve() for release in named.releases))), base)
-    scope = Scope(Repository.around(inside), charts, variables)
+    scope = _scope_of(roots, named, charts, base)
     if len(roots) > 1 or named != Named():
         return _named_units(roots, named, scope, namespace, base)
-    groups, notes = _groups(roots[0], scope, namespace)
-    parts = dict.fromkeys(part for group in groups for part in (*group.parts, *group.added))
-    remarks = set(deployed_together(roots, [part.manifests for part in parts], charts).ignored)
+    return _searched_units(roots[0], scope, namespace, base)
+
+
+def _scope_of(roots: Sequence[Path], named: Named, charts: ChartOptions, base: Path) -> Scope:
+    """The repository around the first source, and the variables that fill in placeholders."""
+    variables = dict(named.variables)
+    for setting in charts.settings:
+        name, has_value, value = setting.partition("=")
+        if has_value:
+            variables[name] = value
+    if roots:
+        first_source = roots[0]
+    elif named.releases:
+        first_source = named.releases[0].chart.resolve()
+    else:
+        first_source = base
+    return Scope(Repository.around(first_source), charts, variables)
+
+
+def _searched_units(root: Path, scope: Scope, namespace: str, base: Path) -> list[Unit]:
+    """Searches one path for units, such as overlays and charts, and returns them sorted by name."""
+    groups, notes = _groups(root, scope, namespace)
+    parts = _parts_of(groups)
+    # Whether a key of a values file is ignored shows only across all charts that get the file.
+    whole = deployed_together([root], [part.manifests for part in parts], scope.charts)
+    ignored_by_all = set(whole.ignored)
     if not groups:
-        return [Unit(_shown(roots[0], base), notes, base, tuple(roots))]
+        return [Unit(_shown(root, base), notes, base, (root,))]
     names = _names(groups, base)
     around = _around(groups)
-    is_found = len(groups) > 1 or any(
-        part.guesses or (part.path != roots[0] and not part.is_deployed) for part in parts
-    )
+    has_guesses = any(part.guesses for part in parts)
+    has_unnamed_parts = any(part.path != root and not part.is_deployed for part in parts)
+    is_found = len(groups) > 1 or has_guesses or has_unnamed_parts
     units = []
     for group in groups:
         common = replace(notes, around=around[group], assembled=len(groups) > 1 or bool(group.root))
         unit = _unit(group, names[group], common, base)
-        own = replace(unit.manifests, ignored=[ignored for ignored in unit.manifests.ignored if ignored in remarks])
-        units.append(replace(unit, manifests=own, values=(*unit.values, *charts.values), is_found=is_found))
+        ignored = [remark for remark in unit.manifests.ignored if remark in ignored_by_all]
+        manifests = replace(unit.manifests, ignored=ignored)
+        units.append(replace(unit, manifests=manifests, values=(*unit.values, *scope.charts.values), is_found=is_found))
     return sorted(units, key=lambda unit: unit.name)
 
 
+def _parts_of(groups: Sequence[PartGroup]) -> list[Part]:
+    """The parts of all groups, each once."""
+    parts: list[Part] = []
+    for group in groups:
+        parts += [*group.parts, *group.added]
+    return list(dict.fromkeys(parts))
+
+
 def _named_units(roots: Sequence[Path], named: Named, scope: Scope, namespace: str, base: Path) -> list[Unit]:
-    """Returns one, unless its Applications deploy to several clusters."""
+    """Returns one unit, or one for each cluster if its Applications deploy to several."""
+    from sim.manifests.units.named_parts import read_named  # noqa: PLC0415 - it needs Helm and GitOps
+
     parts = read_named(roots, named, scope, namespace, base)
     paths = parts[0].manifests.paths
     name = named.name or " ".join(_shown(path, base) for path in paths)
-    clusters = by_cluster(parts) if named != Named() else {"": parts}
-    return [
-        Unit(
-            name=f"{name}:{_host_of(cluster)}" if len(clusters) > 1 else name,
-            manifests=_fill_in_values(deployed_together(paths, [part.manifests for part in own], scope.charts)),
+    parts_by_cluster = by_cluster(parts) if named != Named() else {"": parts}
+    values_files: list[Path] = []
+    for release in named.releases:
+        values_files += release.values
+    units = []
+    for cluster, cluster_parts in parts_by_cluster.items():
+        manifests = deployed_together(paths, [part.manifests for part in cluster_parts], scope.charts)
+        unit = Unit(
+            name=f"{name}:{_host_of(cluster)}" if len(parts_by_cluster) > 1 else name,
+            manifests=_fill_in_values(manifests),
             base=base,
             paths=tuple(paths),
-            values=(*(file for release in named.releases for file in release.values), *scope.charts.values),
-            parts=tuple(own),
+            values=(*values_files, *scope.charts.values),
+            parts=tuple(cluster_parts),
         )
-        for cluster, own in clusters.items()
-    ]
+        units.append(unit)
+    return units
 
 
 def has_manifests(folder: Path) -> bool:
-    """Outside of its tests and examples. Nothing is built."""
+    """Whether the folder has manifests outside of its tests and examples. Builds nothing."""
     try:
-        found = find_sources(
-            folder.resolve(), ChartOptions(), lambda path: is_never_deployed(path) or is_seldom_deployed(path)
+        sources = find_sources(
+            folder.resolve(), ChartOptions(), partial(_is_skipped, (is_never_deployed, is_seldom_deployed))
         )
     except BadInput:
         return False
-    return bool(found.builds or found.charts) or any(read_file(file, named=folder).read for file in found.files)
+    if sources.builds or sources.charts:
+        return True
+    return any(read_file(file, named=folder).read for file in sources.files)
 
 
 def chosen(units: Sequence[Unit], names: Sequence[str]) -> list[Unit]:
     """Returns the units of these names, or all. The first is for the live steps. Raises BadInput."""
-    known = {unit.name: unit for unit in units}
+    by_name = {unit.name: unit for unit in units}
+    # A name without its variant stands for the variant that has the most workloads.
     for unit in sorted(units, key=lambda unit: -len(unit.inventory.workloads)):
-        known.setdefault(unit.name.partition(":")[0], unit)
-    for name in (name for name in map(os.path.normpath, names) if name not in known):
-        listed = ", ".join(unit.name for unit in units[:_LISTED])
-        raise BadInput(f"There is no unit {name!r}{suggest(name, known)}.", next_step=f"one of these: {listed}")
-    if names:
-        named = [known[os.path.normpath(name)] for name in names]
-        return list({unit.name: unit for unit in named}.values())
-    most = max(len(unit.inventory.workloads) for unit in units)
+        by_name.setdefault(unit.name.partition(":")[0], unit)
+    if not names:
+        first = _best_for_live_steps(units)
+        return [first, *(unit for unit in units if unit is not first)]
+    selected = {}
+    for name in map(os.path.normpath, names):
+        if name not in by_name:
+            listed = ", ".join(unit.name for unit in units[:_LISTED])
+            raise BadInput(f"There is no unit {name!r}{suggest(name, by_name)}.", next_step=f"one of these: {listed}")
+        unit = by_name[name]
+        selected[unit.name] = unit
+    return list(selected.values())
 
+
+def _best_for_live_steps(units: Sequence[Unit]) -> Unit:
+    """The unit that is most like the platform in production."""
+    most_workloads = max(len(unit.inventory.workloads) for unit in units)
     most_servers = max((len(unit.inventory.servers) for unit in units if not unit.is_example), default=0)
 
     def rank(unit: Unit) -> tuple[int, ...]:
-        """One small service does not stand for a platform, whoever deploys it."""
-        workloads = len(unit.inventory.workloads)
-        has_more_to_drill = len(unit.inventory.servers) > most_servers
-        preferences = (
-            any(is_program(workload, unit.inventory) for workload in unit.inventory.workloads),
+        workloads, servers = len(unit.inventory.workloads), len(unit.inventory.servers)
+        is_installed = any(part.is_installed for part in unit.parts)
+        is_large = workloads > 0 and 4 * workloads >= most_workloads
+        if not is_large:  # one small service does not stand for a platform, whoever deploys it
+            return False, False, False, False, workloads, servers, is_installed
+        has_application = any(is_program(workload, unit.inventory) for workload in unit.inventory.workloads)
+        is_worth_drilling = not unit.is_example or servers > most_servers
+        return (
+            has_application,
             unit.is_deployed,
             unit.is_production,
-            not unit.is_example or has_more_to_drill,
-        )
-        is_installed = any(part.is_installed for part in unit.parts)
-        is_large = workloads > 0 and 4 * workloads >= most
-        return (
-            *(is_large and preference for preference in preferences),
+            is_worth_drilling,
             workloads,
-            len(unit.inventory.servers),
+            servers,
             is_installed,
         )
 
-    first = max(units, key=rank)
-    return [first, *(unit for unit in units if unit is not first)]
+    return max(units, key=rank)
 
 
 def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[PartGroup], ManifestSet]:
-    """Tests and examples are read only where nothing else has a workload."""
+    """Returns the parts below root, grouped as they are deployed, and a set with the notes on the search.
+
+    Tests and examples are read only if nothing else has a workload: the search is repeated, and skips less each time.
+    """
     for rules in ((is_never_deployed, is_seldom_deployed, is_shelved), (is_never_deployed,), ()):
-        skipped: list[Path] = []
-
-        def skip(folder: Path, rules: Sequence[Callable[[Path], bool]] = rules, skipped: list[Path] = skipped) -> bool:
-            is_skipped = _is_skipped(rules, folder)
-            if is_skipped:
-                skipped.append(folder)
-            return is_skipped
-
-        found = find_sources(root, scope.charts, skip)
-        parts, notes = _with_templates(found, template_files(found, partial(_is_skipped, rules)), scope, namespace)
-        groups = grouped_as_deployed([replace(part, manifests=_fill_in_values(part.manifests)) for part in parts], root)
-        read_files = (file for part in parts for file in part.manifests.entries)
-        read = {folder for file in read_files for folder in file.parents}
-        skipped = [folder for folder in skipped if folder not in read and any(folder.rglob("*.y*ml"))]
-        if not skipped or any(part.manifests.failures or any(map(is_workload, part.manifests.read)) for part in parts):
+        sources, skipped = _search(root, scope, rules)
+        templates = template_files(sources, partial(_is_skipped, rules))
+        parts, notes = _with_templates(sources, templates, scope, namespace)
+        filled_parts = [replace(part, manifests=_fill_in_values(part.manifests)) for part in parts]
+        groups = grouped_as_deployed(filled_parts, root)
+        skipped = _with_unread_yaml(skipped, parts)
+        if not skipped or any(part.manifests.failures or _has_workload(part) for part in parts):
             break
     if not skipped:
         return groups, notes
@@ -245,74 +297,112 @@ def _groups(root: Path, scope: Scope, namespace: str) -> tuple[list[PartGroup], 
     return groups, replace(notes, notes=[*notes.notes, note])
 
 
+def _search(root: Path, scope: Scope, rules: Sequence[Callable[[Path], bool]]) -> tuple[FoundSources, list[Path]]:
+    """Returns the sources below root, and the folders that were skipped because one of the rules applies."""
+    skipped = []
+
+    def skip(folder: Path) -> bool:
+        is_skipped = _is_skipped(rules, folder)
+        if is_skipped:
+            skipped.append(folder)
+        return is_skipped
+
+    sources = find_sources(root, scope.charts, skip)
+    return sources, skipped
+
+
+def _with_unread_yaml(skipped: Sequence[Path], parts: Sequence[Part]) -> list[Path]:
+    """Those of the skipped folders that have YAML files, and from which no part has read anything."""
+    read_folders: set[Path] = set()
+    for part in parts:
+        for file in part.manifests.entries:
+            read_folders.update(file.parents)
+    return [folder for folder in skipped if folder not in read_folders and any(folder.rglob("*.y*ml"))]
+
+
+def _has_workload(part: Part) -> bool:
+    return any(map(is_workload, part.manifests.read))
+
+
 def _is_skipped(rules: Sequence[Callable[[Path], bool]], folder: Path) -> bool:
     return any(rule(folder) for rule in rules)
 
 
 def _with_templates(
-    found: FoundSources, templates: Sequence[Path], scope: Scope, namespace: str
+    sources: FoundSources, templates: Sequence[Path], scope: Scope, namespace: str
 ) -> tuple[list[Part], ManifestSet]:
-    """Templates are read only where nothing else has a workload, and only those that are YAML as they stand."""
-    parts, notes = read_parts(found, scope, namespace)
-    has_workloads = any(is_workload(manifest) for part in parts for manifest in part.manifests.read)
-    readable = [] if has_workloads else [file for file in templates if not read_file(file).failures]
+    """Reads the parts. If none has a workload, it adds the templates that are valid YAML as they stand."""
+    parts, notes = read_parts(sources, scope, namespace)
+    readable = []
+    if not any(map(_has_workload, parts)):
+        readable = [file for file in templates if not read_file(file).failures]
     if readable:
-        parts, notes = read_parts(replace(found, files=[*found.files, *readable]), scope, namespace)
-    if left_out := [_shown(file, found.root) for file in templates if file not in readable]:
-        notes = replace(notes, notes=[*notes.notes, f"skipped as templates, unless you name them: {some(left_out, 4)}"])
-    # Deeper in a repository, a search cannot know whether anybody deploys one.
-    in_named_folder = [file for file in templates if file not in readable and file.parent == found.root]
+        parts, notes = read_parts(replace(sources, files=[*sources.files, *readable]), scope, namespace)
+    left_out = [file for file in templates if file not in readable]
+    if left_out:
+        names = some([_shown(file, sources.root) for file in left_out], 4)
+        notes = replace(notes, notes=[*notes.notes, f"skipped as templates, unless you name them: {names}"])
     if parts:
+        # Deeper in a repository, a search cannot know whether anybody deploys a template.
+        in_named_folder = [file for file in left_out if file.parent == sources.root]
         notes = replace(notes, failures=list(unread_templates(in_named_folder)))
     return parts, notes
 
 
-def _fill_in_values(found: ManifestSet) -> ManifestSet:
-    return with_made_up_values(with_generated_values(found))
+def _fill_in_values(manifests: ManifestSet) -> ManifestSet:
+    return with_made_up_values(with_generated_values(manifests))
 
 
 def _unit(group: PartGroup, name: str, common: ManifestSet, base: Path) -> Unit:
-    parts = sorted((*group.parts, *group.added), key=lambda part: part.path)
+    """Joins a group's parts into a unit. ``common`` has the notes that all units of the search get."""
+    all_parts = (*group.parts, *group.added)
+    sorted_parts = sorted(all_parts, key=lambda part: part.path)
     leading = _leading(group)
-    manifests = join_sets(common.paths, [*(part.manifests for part in parts), common])
+    other_names = [_name_of(part, base) for part in all_parts if part not in leading]
+    added: set[ObjectId] = set()
+    for part in group.added:
+        added.update(part.manifests.manifests)
     return Unit(
         name=name,
-        manifests=manifests,
+        manifests=join_sets(common.paths, [*(part.manifests for part in sorted_parts), common]),
         base=base,
         paths=tuple(part.path for part in group.parts),
         values=tuple(part.values for part in group.parts if part.values),
-        others=tuple(
-            dict.fromkeys(_name_of(part, base) for part in (*group.parts, *group.added) if part not in leading)
-        ),
-        added=frozenset(known for part in group.added for known in part.manifests.manifests),
+        others=tuple(dict.fromkeys(other_names)),
+        added=frozenset(added),
         is_deployed=group.is_deployed,
         environment=group.environment,
-        parts=tuple(parts),
+        parts=tuple(sorted_parts),
     )
 
 
 def _around(groups: Sequence[PartGroup]) -> Mapping[PartGroup, Beyond]:
-    """What a unit lacks may be in another that is no alternative to it."""
-    defining = defaultdict(list)
+    """For each group, the names that it lacks and that another group defines, which is no alternative to it."""
+    groups_defining = defaultdict(list)
     for group in groups:
         for word in {word for _, word in group.defines}:
-            defining[word].append(group)
+            groups_defining[word].append(group)
+    words_of_pods = _words_of_pods(groups)
+    around = {}
+    for group in groups:
+        supplied = set()
+        for word in {word for _, word in group.wants}:
+            if any(other is not group and not group.excludes(other) for other in groups_defining.get(word, ())):
+                supplied.add(word)
+        around[group] = Beyond(
+            names=frozenset(supplied & words_of_pods), without_pods=frozenset(supplied - words_of_pods)
+        )
+    return around
 
-    def supplied(group: PartGroup) -> Iterator[str]:
-        wanted = {word for _, word in group.wants}
-        for word in wanted:
-            if any(other is not group and not group.excludes(other) for other in defining.get(word, ())):
-                yield word
 
-    all_parts = (part for group in groups for part in (*group.parts, *group.added))
-    manifests = (manifest for part in all_parts for manifest in part.manifests.read)
-    of_pods = {word for manifest in manifests if _may_have_pods(manifest) for word in defined_words(manifest)}
-
-    def beyond(group: PartGroup) -> Beyond:
-        words = frozenset(supplied(group))
-        return Beyond(names=words & of_pods, without_pods=words - of_pods)
-
-    return {group: beyond(group) for group in groups}
+def _words_of_pods(groups: Sequence[PartGroup]) -> set[str]:
+    """The names that workloads and custom resources define."""
+    words: set[str] = set()
+    for part in _parts_of(groups):
+        for manifest in part.manifests.read:
+            if _may_have_pods(manifest):
+                words.update(defined_words(manifest))
+    return words
 
 
 def _may_have_pods(manifest: Manifest) -> bool:
@@ -320,45 +410,48 @@ def _may_have_pods(manifest: Manifest) -> bool:
 
 
 def _leading(group: PartGroup) -> list[Part]:
-    """The parts that a unit is named after. A chart beside an overlay is named as going with it."""
-    deploying = [
-        part for part in group.parts if any(map(is_workload, part.manifests.read)) or deployers_in(part.manifests)
-    ]
-    others = [part for part in deploying if not part.is_chart]
-    return others if len(others) == 1 and group.environment else deploying or list(group.parts)
+    """The parts that a unit is named after. A chart beside an environment's overlay is only listed with it."""
+    deploying = [part for part in group.parts if _has_workload(part) or deployers_in(part.manifests)]
+    without_charts = [part for part in deploying if not part.is_chart]
+    if len(without_charts) == 1 and group.environment:
+        return without_charts
+    return deploying or list(group.parts)
 
 
 def _name_of(part: Part, base: Path) -> str:
-    return _shown(part.path, base) + (f":{variant_of(part.values)}" if part.values else "")
+    folder = _shown(part.path, base)
+    return f"{folder}:{variant_of(part.values)}" if part.values else folder
 
 
 def _names(groups: Sequence[PartGroup], base: Path) -> Mapping[PartGroup, str]:
-    """Returns its folder; with a colon and what tells it from the others there."""
-
-    def name(group: PartGroup) -> str:
-        if group.root:
-            return _name_after_root(group, group.root, groups, base)
-        leading = _leading(group)
-        folder = Path(os.path.commonpath([part.path for part in leading]))
-        if len(leading) == 1:
-            return _name_of(leading[0], base)
-        is_said = not group.environment or group.environment in {*folder.parts, *map(environment_named, folder.parts)}
-        if is_said or len(groups) == 1:
-            return _shown(folder, base)
-        return f"{_shown(folder, base)}:{group.environment}"
-
-    names = {group: name(group) for group in groups}
-    twice = Counter(names.values())
-    for group in (group for group in groups if twice[names[group]] > 1):
-        first = _leading(group)[0]
-        if first.application or len(group.parts) > 1:
-            names[group] += f":{first.application or first.path.name}"
+    """Gives each group a unique name. Equal names get an Application's or a folder's name, and then a number."""
+    names = {group: _name_of_group(group, groups, base) for group in groups}
+    counts = Counter(names.values())
+    for group in groups:
+        if counts[names[group]] > 1:
+            first = _leading(group)[0]
+            if first.application or len(group.parts) > 1:
+                names[group] += f":{first.application or first.path.name}"
     seen = Counter[str]()
-    for group, own in names.items():
-        seen[own] += 1
-        if seen[own] > 1:
-            names[group] = f"{own}:{seen[own]}"
+    for group, name in names.items():
+        seen[name] += 1
+        if seen[name] > 1:
+            names[group] = f"{name}:{seen[name]}"
     return names
+
+
+def _name_of_group(group: PartGroup, groups: Sequence[PartGroup], base: Path) -> str:
+    """The group's folder. If that does not tell it from the others, a colon and its environment follow."""
+    if group.root:
+        return _name_after_root(group, group.root, groups, base)
+    leading = _leading(group)
+    folder = Path(os.path.commonpath([part.path for part in leading]))
+    if len(leading) == 1:
+        return _name_of(leading[0], base)
+    words_of_folder = {*folder.parts, *map(environment_named, folder.parts)}
+    if not group.environment or group.environment in words_of_folder or len(groups) == 1:
+        return _shown(folder, base)
+    return f"{_shown(folder, base)}:{group.environment}"
 
 
 def _name_after_root(group: PartGroup, root: Root, groups: Sequence[PartGroup], base: Path) -> str:

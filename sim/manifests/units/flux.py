@@ -10,7 +10,7 @@ from pathlib import Path
 
 from sim.manifests.discover.containers import content_of
 from sim.manifests.read.chart_values import document_of
-from sim.manifests.read.charts import CHART_FILE, read_chart
+from sim.manifests.read.charts import read_chart
 from sim.manifests.read.files import found_files
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.kustomizations import NAMES, kustomization_in
@@ -19,9 +19,11 @@ from sim.manifests.read.manifest_set import Manifest, ManifestSet, Unread, Unrea
 from sim.manifests.read.objects import generated_keys
 from sim.manifests.read.paths import in_namespace
 from sim.manifests.read.placeholders import substituted, undefined_for_flux
+from sim.manifests.read.repository import CHART_FILE
+from sim.manifests.units.gitops import without_flux_itself
+from sim.manifests.units.scope import Scope
 from sim.manifests.units.target import (
     Deployer,
-    Scope,
     SourceFolder,
     as_one_setting,
     beyond_the_limit,
@@ -45,7 +47,6 @@ _WITH_PATHS = ("GitRepository", "Bucket")
 _NAMESPACED = frozenset({*WORKLOADS, "Service", "ConfigMap", "Secret", "PersistentVolumeClaim", "Ingress"})
 _DEFINITION = re.compile(r"^kind: CustomResourceDefinition\s*$", re.MULTILINE)
 """Its descriptions quote variables, and lose nothing without them."""
-_OWN_OBJECTS = "gotk-components.yaml"
 
 
 def _is_ours(by: Manifest, scope: Scope, reference: Mapping[str, Plain]) -> bool | None:
@@ -150,19 +151,6 @@ def _resources(folder: Path, files: Sequence[Path]) -> Iterator[Path]:
     built = {file.parent for file in files if file.name in NAMES}
     yield from sorted(folder for folder in built if built.isdisjoint(folder.parents))
     yield from (file for file in files if built.isdisjoint(file.parents) and file.suffix != ".json")
-
-
-def without_flux_itself(found: ManifestSet) -> ManifestSet:
-    """Removes Flux's own objects.
-
-    Its controllers are not the user's workloads, and on sim's cluster they would fetch from Git.
-    """
-    kept = [
-        manifest
-        for manifest in found.read
-        if manifest.id.kind == "Namespace" or not manifest.file or manifest.file.name != _OWN_OBJECTS
-    ]
-    return replace(found, read=kept)
 
 
 def _release(by: Manifest, scope: Scope) -> list[SourceFolder | Unread]:

@@ -12,8 +12,10 @@ from sim.manifests.read.builds import AT_ONCE
 from sim.manifests.read.manifest_set import Beyond, Manifest, ManifestSet, Unread, UnreadCause, in_cluster, join_sets
 from sim.manifests.units import argo_cd, flux
 from sim.manifests.units.application_sets import APPLICATION_SET
+from sim.manifests.units.gitops import deployers_in
 from sim.manifests.units.other_deployers import OTHER_DEPLOYERS
-from sim.manifests.units.target import Deployer, Scope, SourceFolder, elsewhere
+from sim.manifests.units.scope import Scope
+from sim.manifests.units.target import Deployer, SourceFolder, elsewhere
 from sim.support.object_id import ObjectId
 
 DEPLOYERS = {
@@ -55,10 +57,6 @@ class _Pending:
     @property
     def deployer(self) -> Deployer:
         return DEPLOYERS[self.by.id.group, self.by.id.kind]
-
-
-def deployers_in(found: ManifestSet) -> list[Manifest]:
-    return [manifest for manifest in found.read if (manifest.id.group, manifest.id.kind) in DEPLOYERS]
 
 
 def folders_named(found: ManifestSet, scope: Scope) -> Iterator[Path]:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from sim.manifests.read.manifest_set import Manifest, Unread
-from sim.manifests.units.target import Deployer, Scope, SourceFolder, elsewhere
+from sim.manifests.units.scope import Scope
+from sim.manifests.units.target import Deployer, SourceFolder, elsewhere
 
 _KINDS = {
     "helm.cattle.io": ("HelmChart",),

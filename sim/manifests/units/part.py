@@ -6,8 +6,8 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
-from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import ManifestSet
+from sim.manifests.read.repository import CHART_FILE
 from sim.support.settings.deployments import HelmRelease
 
 VALUES_FILE = re.compile(r"(?:values[-_.](.+)|(.+)[-_.]values)\.ya?ml")

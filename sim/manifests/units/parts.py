@@ -4,23 +4,17 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from sim.manifests.read.builds import AT_ONCE
-from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import ManifestSet, join_sets
 from sim.manifests.read.paths import FoundSources, read_found
 from sim.manifests.read.placeholders import substituted
 from sim.manifests.read.recognising import environment_in
-from sim.manifests.units.chart_parts import chart_parts
-from sim.manifests.units.deployed_parts import deployed_by_chart, followed_parts, renders_applications
-from sim.manifests.units.flux import without_flux_itself
+from sim.manifests.units.gitops import deployers_in, without_flux_itself
 from sim.manifests.units.part import Part
-from sim.manifests.units.release_names import sharing_names, sharing_pods
-from sim.manifests.units.target import Scope
+from sim.manifests.units.scope import Scope
 
 
 def read_parts(found: FoundSources, scope: Scope, namespace: str) -> tuple[list[Part], ManifestSet]:
@@ -29,29 +23,27 @@ def read_parts(found: FoundSources, scope: Scope, namespace: str) -> tuple[list[
     files = set(found.files)
     plain = [manifests for manifests in sets if manifests.paths[0] in files and (manifests.read or manifests.failures)]
     built = [without_flux_itself(manifests) for manifests in sets if manifests.paths[0] not in files]
-    parts, covered = followed_parts([*_by_folder(plain), *built], scope, found.root)
-    for chart in found.charts:
-        if chart / CHART_FILE not in covered and renders_applications(chart):
-            parts += deployed_by_chart(chart, scope, namespace, found.root)
-            covered.update({chart / CHART_FILE}, *(part.manifests.entries for part in parts))
+    parts, covered = _followed([*_by_folder(plain), *built], scope, found.root)
+    if found.charts:
+        from sim.manifests.units import chart_search  # noqa: PLC0415 - only a chart needs Helm
+
+        parts += chart_search.parts_of_applications(found, scope, namespace, covered)
     parts += (Part(manifests.paths[0], manifests) for manifests in built if not covered.issuperset(manifests.entries))
     left = [manifests for manifests in plain if not covered.issuperset(manifests.entries)]
     is_alone = not (parts or found.charts) and all(manifests.paths[0].parent == found.root for manifests in left)
     parts += _plain_parts(left, found.root, is_named=is_alone)
-    is_named = bool(scope.charts.values) or found.charts == [found.root] or found.root.name == CHART_FILE
-    charts = [chart for chart in found.charts if chart / CHART_FILE not in covered]
-    variants = _variants(charts, scope, namespace, is_named=is_named)
-    # Charts that share names are alternatives, and never in one unit.
-    if colliding := sharing_pods(variants) - sharing_names(variants):
-        variants = _variants(charts, replace(scope, named_apart=colliding), namespace, is_named=is_named)
-    parts += variants
+    if found.charts:
+        parts += chart_search.parts_of_charts(found, scope, namespace, covered)
     return parts, notes
 
 
-def _variants(charts: Sequence[Path], scope: Scope, namespace: str, *, is_named: bool) -> list[Part]:
-    with ThreadPoolExecutor(AT_ONCE, thread_name_prefix="helm") as pool:
-        variants = pool.map(lambda chart: chart_parts(chart, scope, namespace, is_named=is_named), charts)
-        return [part for variant in variants for part in variant]
+def _followed(sets: Sequence[ManifestSet], scope: Scope, root: Path) -> tuple[list[Part], set[Path]]:
+    """The parts that GitOps objects deploy, and the files that were read for them."""
+    if not any(map(deployers_in, sets)):
+        return [], set()
+    from sim.manifests.units.deployed_parts import followed_parts  # noqa: PLC0415 - only GitOps objects need it
+
+    return followed_parts(sets, scope, root)
 
 
 def _by_folder(files: Sequence[ManifestSet]) -> list[ManifestSet]:

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from pathlib import Path
 
-from sim.manifests.read.charts import DEFAULT_RELEASE
+from sim.manifests.read.chart_options import DEFAULT_RELEASE
 from sim.manifests.read.manifest_set import in_cluster
 from sim.manifests.units.grouping import is_workload
 from sim.manifests.units.part import Part

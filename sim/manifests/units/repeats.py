@@ -9,7 +9,7 @@ from functools import cached_property
 from pathlib import Path
 
 from sim.manifests.read.manifest_set import Location, Manifest, ManifestSet, Unread, UnreadCause, join_sets
-from sim.manifests.units.following import deployers_in
+from sim.manifests.units.gitops import deployers_in
 from sim.manifests.units.grouping import PartGroup, group_of, is_workload
 from sim.manifests.units.part import Part
 from sim.support.wording import some

@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from sim.manifests.read.builds import read_build
-from sim.manifests.read.charts import ChartOptions
 from sim.manifests.read.documents import Prepare
 from sim.manifests.read.files import MAX_FILES
 from sim.manifests.read.kustomizations import inputs_of
 from sim.manifests.read.kustomize import Recipe
 from sim.manifests.read.manifest_set import Manifest, ManifestSet, Unread, UnreadCause, join_sets
 from sim.manifests.read.paths import read_file
-from sim.manifests.read.repository import Repository
+from sim.manifests.units.scope import Scope
 from sim.support.marked_yaml import Plain
 from sim.support.plain import texts
 
@@ -25,27 +24,6 @@ class SourceFolder:
 
     folder: Path
     read: Callable[[], ManifestSet]
-
-
-@dataclass(frozen=True, slots=True)
-class Scope:
-    """What the readers of GitOps objects share.
-
-    ``objects``: those read so far, by kind, namespace and name. ``variables`` are those of ``--set``.
-    """
-
-    repository: Repository
-    charts: ChartOptions
-    variables: Mapping[str, str]
-    objects: dict[tuple[str, str, str], Manifest] = field(default_factory=dict)
-    named_apart: Collection[Path] = ()
-    """The charts that get their folder's name as the release name, in place of the default."""
-
-    def find(self, kind: object, namespace: object, name: object) -> Manifest | None:
-        """Finds an object, also one without a namespace, which goes where its neighbours go."""
-        return next(
-            filter(None, (self.objects.get((str(kind), str(place), str(name))) for place in (namespace, ""))), None
-        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from markupsafe import Markup
 
 from sim.report.charts.svg import box, clipped, element, text
 from sim.report.labels import FIDELITY_MARKS, FIDELITY_WORDS
-from sim.stacks.server_rows import ServerRow
-from sim.topology.model import NotSimulated
+
+if TYPE_CHECKING:
+    from sim.stacks.server_rows import ServerRow
+    from sim.topology.model import NotSimulated
+
 
 RUNNING = frozenset({"ready", "running"})
 SERVICE_KINDS = frozenset({"gateway", "service"})

@@ -16,13 +16,14 @@ def element(tag: str, *children: Markup | str, **attributes: object) -> Markup:
 
     A trailing underscore of an attribute's name is dropped, others become hyphens.
     """
-    written = Markup("").join(
-        Markup(' {}="{}"').format(name.rstrip("_").replace("_", "-"), _value(value))
-        for name, value in attributes.items()
-        if value is not None
-    )
-    inside = Markup("").join(child if isinstance(child, Markup) else escape(one_line(child)) for child in children)
-    return Markup("<{0}{1}>{2}</{0}>").format(Markup(tag), written, inside)  # noqa: S704 - tag names are ours
+    # Plain strings are joined here: Markup's own format() is slow, and a large map has thousands of elements.
+    written = ""
+    for keyword, value in attributes.items():
+        if value is not None:
+            name = keyword.rstrip("_").replace("_", "-")
+            written += f' {name}="{escape(_value(value))}"'
+    inside = "".join(child if isinstance(child, Markup) else escape(one_line(child)) for child in children)
+    return Markup(f"<{tag}{written}>{inside}</{tag}>")  # noqa: S704 - the names are ours, and the rest is escaped
 
 
 def drawing(width: float, height: float, label: str, *children: Markup) -> Markup:

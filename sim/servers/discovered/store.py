@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from importlib import import_module
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from sim.servers.discovered.capacity import ConnectionLimit, KeptLog
 from sim.servers.discovered.clustering import Clustering
@@ -22,8 +23,11 @@ from sim.servers.discovered.managed import Managed
 from sim.servers.discovered.operand import Operand
 from sim.servers.discovered.operator import Operator
 from sim.servers.discovered.tuning import SettingValues, Tuning
-from sim.servers.ledger_store import LedgerAccess
 from sim.topology.resolved_image import ResolvedImage
+
+if TYPE_CHECKING:
+    from sim.servers.ledger_store import LedgerAccess
+
 
 ONLY_TLS = "it accepts only TLS connections"
 

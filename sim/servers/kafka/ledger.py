@@ -18,8 +18,9 @@ from sim.servers.kafka.brokers import LATEST, NO_TOPIC, Brokers
 from sim.servers.kafka.connection import TIMEOUT_S, KafkaConnection, check
 from sim.servers.kafka.tuning import ACKS, REPLICATION, REPORTED, acks_of, reported_acks
 from sim.servers.kafka.usage import USAGE
-from sim.servers.ledger_store import SCRATCH, LedgerAccess
+from sim.servers.ledger_store import LedgerAccess
 from sim.servers.protocols.messaging_protocol import OperationResult
+from sim.servers.scratch import SCRATCH
 from sim.support.waiting import poll
 
 _BROKER_TIMEOUT_MS = int(TIMEOUT_S * 1000) - 1000

@@ -13,7 +13,7 @@ from sim.servers.kafka import capacity, listeners
 from sim.servers.kafka.configuration import items, setting
 from sim.servers.kafka.inspection import INSPECTION
 from sim.servers.kafka.tuning import CLUSTERING, TUNING
-from sim.servers.ledger_store import SCRATCH
+from sim.servers.scratch import SCRATCH
 from sim.topology.resolved_image import ResolvedImage
 
 _VOLUME = "/var/lib/kafka/data"

@@ -14,7 +14,7 @@ from sim.servers.discovered.usage import Backlog
 from sim.servers.discovered.usage_access import Contents, PodAccess, Rejections, UsageAccess
 from sim.servers.kafka.brokers import EARLIEST, LATEST, Brokers
 from sim.servers.kafka.groups import KafkaGroup, groups_of
-from sim.servers.ledger_store import SCRATCH
+from sim.servers.scratch import SCRATCH
 
 _DEAD_LETTERS = frozenset({"dlq", "dlt", "dead", "deadletter", "retry", "error", "errors", "failed"})
 """In any other topic without a group, a record waits for nobody."""

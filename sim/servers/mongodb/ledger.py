@@ -12,12 +12,13 @@ from pymongo.write_concern import WriteConcern
 from sim.errors import Refused, SimError, Unreachable
 from sim.history import Outcome
 from sim.servers.discovered.login import Login
-from sim.servers.ledger_store import SCRATCH, LedgerAccess
+from sim.servers.ledger_store import LedgerAccess
 from sim.servers.mongodb.connection import Client, mapped_errors, open_client
 from sim.servers.mongodb.state import ask_member, hello, read_settings
 from sim.servers.mongodb.tuning import weakest
 from sim.servers.mongodb.usage import USAGE
 from sim.servers.protocols.messaging_protocol import OperationResult
+from sim.servers.scratch import SCRATCH
 
 _NOT_WRITTEN = frozenset({"NotWritablePrimary", "Unauthorized"})
 """After any other error the document may be there: a primary that steps down reports one for what it has written."""

@@ -21,13 +21,13 @@ from sim.servers.discovered.store import (
 )
 from sim.servers.discovered.tuning import SettingValues
 from sim.servers.discovered.undrilled import guessed_directory
-from sim.servers.ledger_store import SCRATCH
 from sim.servers.mongodb import capacity
 from sim.servers.mongodb.clustering import CLUSTERING
 from sim.servers.mongodb.configuration import has_flag, is_arbiter, port_of, setting, sharding_role
 from sim.servers.mongodb.inspection import INSPECTION
 from sim.servers.mongodb.managed import MANAGED
 from sim.servers.mongodb.tuning import ARBITER, NO_MEMBER, ROLE, TUNING, options_in
+from sim.servers.scratch import SCRATCH
 from sim.support.npm import NpmPackages
 from sim.topology.resolved_image import ResolvedImage
 

@@ -15,8 +15,8 @@ from sim.servers.discovered.searching import Searching, words_of
 from sim.servers.discovered.tables import role_of_record
 from sim.servers.discovered.usage import IdSearch, Location, LocationRole, SearchResult
 from sim.servers.discovered.usage_access import ClientSession, Contents, PodAccess, Rejections, UsageAccess
-from sim.servers.ledger_store import SCRATCH
 from sim.servers.mongodb.connection import Client, connected
+from sim.servers.scratch import SCRATCH
 
 Documents = Collection[dict[str, Any]]
 

@@ -12,13 +12,14 @@ from sim.servers.discovered.container import text_of
 from sim.servers.discovered.login import Credentials, Login
 from sim.servers.discovered.persistence import Persistence, RunningPod
 from sim.servers.discovered.tuning import SettingValues
-from sim.servers.ledger_store import SCRATCH, LedgerAccess
+from sim.servers.ledger_store import LedgerAccess
 from sim.servers.mysql import driver
 from sim.servers.mysql.discovered.demotion import demoted_sessions
 from sim.servers.mysql.discovered.persistence import read_persistence
 from sim.servers.mysql.discovered.tuning import REPORTED
 from sim.servers.mysql.discovered.usage import usage_over
 from sim.servers.mysql.ledger_store import MySqlLedgerStore
+from sim.servers.scratch import SCRATCH
 
 _NOT_THERE = frozenset({"1049", "1146"})
 """No such schema, no such table."""

@@ -23,7 +23,6 @@ from sim.servers.discovered.store import (
     listener_at,
 )
 from sim.servers.discovered.tuning import SettingValues
-from sim.servers.ledger_store import SCRATCH
 from sim.servers.mysql.discovered import capacity
 from sim.servers.mysql.discovered.clustering import CLUSTERING
 from sim.servers.mysql.discovered.corrections import CORRECTIONS
@@ -31,6 +30,7 @@ from sim.servers.mysql.discovered.inspection import INSPECTION
 from sim.servers.mysql.discovered.managed import MANAGED
 from sim.servers.mysql.discovered.tuning import FLUSH, TUNING
 from sim.servers.mysql.startup import AUTHENTICATION_FLAG, DATA_PATH, documented_flags
+from sim.servers.scratch import SCRATCH
 from sim.topology.resolved_image import ResolvedImage
 
 

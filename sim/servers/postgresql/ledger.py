@@ -18,12 +18,13 @@ from sim.servers.discovered.login import Login
 from sim.servers.discovered.persistence import Persistence, RunningPod
 from sim.servers.discovered.tables import Fetch
 from sim.servers.discovered.tuning import SettingValues
-from sim.servers.ledger_store import SCRATCH, LedgerAccess
+from sim.servers.ledger_store import LedgerAccess
 from sim.servers.postgresql.demotion import demoted_sessions
 from sim.servers.postgresql.persistence import read_persistence
 from sim.servers.postgresql.tuning import REPORTED
 from sim.servers.postgresql.usage import usage_over
 from sim.servers.protocols.messaging_protocol import OperationResult
+from sim.servers.scratch import SCRATCH
 
 _TIMEOUT_S = 5.0
 RESET_TIMEOUT_S = 120.0

@@ -22,7 +22,6 @@ from sim.servers.discovered.store import (
     listener_at,
 )
 from sim.servers.discovered.tuning import SettingValues, is_off
-from sim.servers.ledger_store import SCRATCH
 from sim.servers.postgresql import capacity, cloudnative_pg
 from sim.servers.postgresql.capacity import parameter
 from sim.servers.postgresql.clustering import CLUSTERING
@@ -31,6 +30,7 @@ from sim.servers.postgresql.inspection import INSPECTION, SUPERUSER
 from sim.servers.postgresql.layout import HOME, major_version, official_directory, refused_mount
 from sim.servers.postgresql.managed import MANAGED
 from sim.servers.postgresql.tuning import TUNING
+from sim.servers.scratch import SCRATCH
 from sim.topology.resolved_image import ResolvedImage
 
 

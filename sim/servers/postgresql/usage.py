@@ -20,7 +20,7 @@ from sim.servers.discovered.usage_access import (
     UsageAccess,
     Waits,
 )
-from sim.servers.ledger_store import SCRATCH
+from sim.servers.scratch import SCRATCH
 
 _Connect = Callable[[Login, str], AbstractContextManager[Fetch]]
 """A session in that database; in the account's own, if the name is empty."""

@@ -10,10 +10,10 @@ from sim.servers.discovered.container import text_of
 from sim.servers.discovered.developing import Developing, OwnData, url_of
 from sim.servers.discovered.login import Credentials
 from sim.servers.endpoint import Endpoint
-from sim.servers.ledger_store import SCRATCH
 from sim.servers.rabbitmq.administration.holders import closing_expression
 from sim.servers.rabbitmq.discovered.inspecting import value_of
 from sim.servers.rabbitmq.discovered.usage import QUEUE_ROWS
+from sim.servers.scratch import SCRATCH
 from sim.support.waiting import poll
 from sim.support.wording import counted
 

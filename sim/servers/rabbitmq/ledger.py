@@ -7,11 +7,12 @@ from functools import partial
 from sim.servers.discovered.container import text_of
 from sim.servers.discovered.login import Login
 from sim.servers.discovered.persistence import Persistence, RunningPod
-from sim.servers.ledger_store import SCRATCH, LedgerAccess, LedgerStore
+from sim.servers.ledger_store import LedgerAccess, LedgerStore
 from sim.servers.rabbitmq.discovered.persistence import read_persistence
 from sim.servers.rabbitmq.discovered.usage import USAGE, get_from_api
 from sim.servers.rabbitmq.ledger_store import QueueLedgerStore
 from sim.servers.rabbitmq.messaging.amqp import AmqpLink, AmqpLogin, dial
+from sim.servers.scratch import SCRATCH
 
 _ABOUT_THE_SESSION = frozenset({"403", "530"})
 """The login, a permission, or a limit on connections."""

@@ -24,13 +24,13 @@ from sim.servers.discovered.store import (
     directory_of,
     listener_at,
 )
-from sim.servers.ledger_store import SCRATCH
 from sim.servers.rabbitmq.cluster_operator import OPERAND
 from sim.servers.rabbitmq.discovered import capacity
 from sim.servers.rabbitmq.discovered.clustering import CLUSTERING
 from sim.servers.rabbitmq.discovered.corrections import CORRECTIONS
 from sim.servers.rabbitmq.discovered.inspection import INSPECTION
 from sim.servers.rabbitmq.discovered.managed import MANAGED
+from sim.servers.scratch import SCRATCH
 from sim.topology.resolved_image import ResolvedImage
 
 DATA_PATH = "/var/lib/rabbitmq/mnesia"

@@ -11,7 +11,7 @@ from sim.history import Outcome
 from sim.servers.discovered.login import Login
 from sim.servers.discovered.persistence import UNEXPECTED, Persistence, RunningPod
 from sim.servers.discovered.tuning import SettingValues
-from sim.servers.ledger_store import SCRATCH, Fullness, LedgerAccess, LedgerStore
+from sim.servers.ledger_store import Fullness, LedgerAccess, LedgerStore
 from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.servers.redis.discovered import persistence
 from sim.servers.redis.discovered.connection import RedisConnection
@@ -19,6 +19,7 @@ from sim.servers.redis.discovered.sentinel import ask_sentinel
 from sim.servers.redis.discovered.sharded_ledger import ShardedLedger
 from sim.servers.redis.discovered.usage import USAGE
 from sim.servers.redis.ledger_store import RedisLedgerStore
+from sim.servers.scratch import SCRATCH
 
 _DENIED = frozenset({"DISABLED", "NOPERM"})
 _IN_INFO = {"maxmemory": "maxmemory", "maxmemory-policy": "maxmemory_policy"}

@@ -24,7 +24,6 @@ from sim.servers.discovered.store import (
     listener_at,
 )
 from sim.servers.discovered.tuning import with_all_flags
-from sim.servers.ledger_store import SCRATCH
 from sim.servers.redis.discovered import capacity
 from sim.servers.redis.discovered.clustering import CLUSTERING, PORT, SENTINEL_PORT, is_sentinel
 from sim.servers.redis.discovered.corrections import CORRECTIONS
@@ -32,6 +31,7 @@ from sim.servers.redis.discovered.directives import APPEND_ONLY_FIX, directives_
 from sim.servers.redis.discovered.inspection import INSPECTION, reported_durability
 from sim.servers.redis.discovered.managed import MANAGED
 from sim.servers.redis.discovered.tuning import TUNING
+from sim.servers.scratch import SCRATCH
 
 DATA_PATH = "/data"
 EVERYSEC_LOSS_S = 2.0

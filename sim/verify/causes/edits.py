@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 from sim.facts import Problem
 from sim.result import Result
-from sim.verify.checks.isolated.host_names import ASPECTS
+from sim.verify.checks.rule_names import HOST_ASPECTS
 
 Servers = Mapping[str, str]
 """A workload → the name of its software, such as MySQL."""
@@ -118,7 +118,7 @@ def _unreachable_host(failure: Result, _: Servers) -> Edit:
     problem = failure.facts.problem
     if problem is Problem.DNS_BLOCKED:
         return Edit("dns-blocked")
-    return Edit(failure.rule.name, ASPECTS[problem] if problem else "")
+    return Edit(failure.rule.name, HOST_ASPECTS[problem] if problem else "")
 
 
 def _close_bucket(failure: Result, _: Servers) -> Edit:

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from sim.facts import Facts, Problem
 from sim.result import Result
 from sim.verify.causes.edits import name_of, namespace_of, namespaced_name
-from sim.verify.checks.doubts.failure import NETWORK_ERROR
-from sim.verify.checks.symptoms.refused_clients import EXPLAINED
+from sim.verify.checks.log_excerpts import NETWORK_ERROR
+from sim.verify.checks.rule_names import CLIENT_ERRORS
 from sim.verify.events.drill_names import DRAINED, PARTITION, ROLLOUT
 
 About = Callable[[Result], Iterable[str]]
@@ -262,7 +262,7 @@ LINKS = (
         cause_about=_subject,
         keeps_key=True,
     ),
-    CausalLink(" ".join((*EXPLAINED, "login-rejected")), "server-not-set-up", cause_about=_clients, keeps_key=True),
+    CausalLink(" ".join((*CLIENT_ERRORS, "login-rejected")), "server-not-set-up", cause_about=_clients, keeps_key=True),
     CausalLink("server-not-set-up", _WRONG_ACCOUNT, about=_clients, cause_about=_subject),
     CausalLink("upgrade-breaks-requests", "url-fails route-fails", _has(Problem.FAILS_WHEN_FRESH), keeps_key=True),
 )

@@ -11,7 +11,7 @@ from sim.checks.run_rules import RUN_RULES
 from sim.result import Result, unfinished
 from sim.verdict import Status
 from sim.verify.checks.outcome import no_evidence
-from sim.verify.checks.symptoms.refused_clients import EXPLAINED
+from sim.verify.checks.rule_names import CLIENT_ERRORS
 
 CauseOf = Callable[[Result], tuple[str, ...]]
 """A failure → the keys of its cause: today's, and that of earlier releases."""
@@ -20,7 +20,7 @@ CauseOf = Callable[[Result], tuple[str, ...]]
 def covers(entry: Acceptance, result: Result, cause_of: CauseOf) -> bool:
     if result.status is not Status.FAIL:
         return _covers_unknown(entry, result)
-    if result.facts.clients and (entry.rule or entry.cause.partition("/")[0]) in EXPLAINED:
+    if result.facts.clients and (entry.rule or entry.cause.partition("/")[0]) in CLIENT_ERRORS:
         # Whoever has accepted an error has accepted its explanation.
         return any(matches(client, entry.subject) for client in result.facts.clients)
     is_named = entry.cause in cause_of(result) if entry.cause else result.rule.name == entry.rule

@@ -12,7 +12,7 @@ from sim.result import Origin, Result, Severity, Step, unfinished
 from sim.verdict import Status
 from sim.verify.checks.isolated import buckets
 from sim.verify.checks.left_out import left_out_rule
-from sim.verify.checks.outcome import no_evidence
+from sim.verify.checks.outcome import Changes, no_evidence
 from sim.verify.checks.predicted import upgrade
 from sim.verify.checks.starts.objects import NOT_APPLIED
 from sim.verify.checks.starts.workloads import CRASHED_FIRST, RESTARTED
@@ -37,25 +37,6 @@ _NEVER_PASS = frozenset(
 )
 """The rules of the live steps that report faults only."""
 _ENDS_THE_DRILLS = frozenset({durability.WRITES_LOST.name, recovery.NO_RETURN.name})
-
-
-@dataclass(frozen=True, slots=True)
-class Changes:
-    """The differences between two sides. ``better`` are results of the old one. ``undecided`` cannot be compared.
-
-    ``unchanged`` counts the failures of both sides.
-    """
-
-    worse: tuple[Result, ...]
-    better: tuple[Result, ...]
-    undecided: tuple[Result, ...]
-    unchanged: int
-
-    @property
-    def status(self) -> Status:
-        if self.worse:
-            return Status.FAIL
-        return Status.UNKNOWN if self.undecided else Status.PASS
 
 
 class _Side:

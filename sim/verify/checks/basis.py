@@ -15,7 +15,8 @@ from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.requests import how_it_failed
 from sim.verify.events.clients import Depends, RouteTried
 from sim.verify.events.connections import Connected, LoginRejected
-from sim.verify.events.journeys import JourneyTried, journey_name
+from sim.verify.events.journey_names import journey_name
+from sim.verify.events.journeys import JourneyTried
 from sim.verify.events.load import HttpLoad
 from sim.verify.events.start import Start
 

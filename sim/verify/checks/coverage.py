@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from itertools import chain
+from collections.abc import Sequence
 
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
@@ -13,7 +11,7 @@ from sim.manifests.discover.supplied import is_supplied
 from sim.result import Origin, Result, Step
 from sim.verify.checks.basis import applications_in
 from sim.verify.checks.doubts.on_own_cluster import failed_on_guesses
-from sim.verify.checks.outcome import Application, Basis, Coverage, JourneyWrites, no_evidence
+from sim.verify.checks.outcome import Coverage, Covered, no_evidence, summed
 from sim.verify.checks.survives.attempts import drill_observations
 from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
 from sim.verify.checks.survives.journeys.sole_stores import drilled_through_journeys
@@ -27,56 +25,9 @@ from sim.verify.events.upgrade import DataRead, Upgraded
 _AFTER_IT_RAN = frozenset({"CrashLoopBackOff", "OOMKilled", "Unhealthy", "NotListening", "BackoffLimitExceeded"})
 
 
-@dataclass(frozen=True, slots=True)
-class Covered:
-    """One workload's part of a ``Coverage``."""
-
-    is_workload: bool
-    own_program: bool
-    disrupted: bool
-    is_stateful: bool
-    drilled: bool
-    options: tuple[str, ...] = ()
-    stood_for: bool = False
-    application: Application | None = None
-    start_failed: bool = False
-    writes: tuple[JourneyWrites, ...] = ()
-    through_journey: bool = False
-    has_started: bool = False
-    stand_ins: tuple[str, ...] = ()
-    """The containers in which one ran."""
-    created_for: str = ""
-    """The custom resource for which an operator has created it."""
-
-    @property
-    def did_not_start(self) -> bool:
-        """Whether its start failed. What an earlier release has stored says so only of an application."""
-        return self.start_failed or (self.application is not None and self.application.basis is Basis.NOT_STARTED)
-
-
 def coverage_of(observations: Sequence[Observation], inventory: Inventory) -> Coverage | None:
     """The coverage of a run; None unless a live step had a cluster."""
     return summed(covered_in(observations, inventory)) if only(observations, ops.CLUSTER) else None
-
-
-def summed(covered: Mapping[str, Covered]) -> Coverage:
-    workloads = covered.values()
-    applications = tuple(filter(None, (covered[subject].application for subject in sorted(covered))))
-    return Coverage(
-        workloads=sum(workload.is_workload for workload in workloads),
-        own_programs=sum(workload.own_program for workload in workloads),
-        disrupted=sum(workload.disrupted for workload in workloads),
-        stateful_servers=sum(workload.is_stateful for workload in workloads),
-        drilled_servers=sum(workload.drilled for workload in workloads),
-        options=tuple(sorted({option for workload in workloads for option in workload.options})),
-        same_servers=sum(workload.stood_for for workload in workloads),
-        through_journeys=sum(workload.through_journey for workload in workloads),
-        applications=applications,
-        tested_applications=sum(application.basis.is_work for application in applications) if applications else None,
-        not_started=tuple(subject for subject in sorted(covered) if covered[subject].did_not_start),
-        unready_programs=sum(workload.own_program and workload.did_not_start for workload in workloads),
-        writes=tuple(chain.from_iterable(covered[subject].writes for subject in sorted(covered))),
-    )
 
 
 def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dict[str, Covered]:

@@ -8,13 +8,10 @@ from dataclasses import dataclass, replace
 
 from sim.acceptance import NOT_VERIFIED as NOT_VERIFIED_NAME
 from sim.not_checked import NotChecked
-from sim.result import NOWHERE, Origin, Place, Result, Rule, Severity, Step, StepRun, unfinished
+from sim.result import LIVE_STEPS, NOWHERE, Origin, Place, Result, Rule, Severity, Step, StepRun, unfinished
 from sim.verdict import Entry, EntryKind, Status
-from sim.verify.checks.coverage import Covered
-from sim.verify.checks.judge import LIVE_STEPS
-from sim.verify.checks.starts.objects import NO_IMAGE, NOT_APPLIED
-from sim.verify.checks.starts.workloads import NOT_STARTED
-from sim.verify.checks.subjects import FOR_A_STAND_IN
+from sim.verify.checks import rule_names
+from sim.verify.checks.outcome import FOR_A_STAND_IN, Covered
 
 NOT_VERIFIED = Rule(
     NOT_VERIFIED_NAME,
@@ -28,7 +25,7 @@ NOT_VERIFIED = Rule(
     fix="Use the option that the result names, or accept it with the lines that the report prints.",
     can_fail=False,
 )
-_OF_A_START = frozenset({NOT_STARTED.name, NOT_APPLIED.name, NO_IMAGE.name})
+_OF_A_START = frozenset({rule_names.NOT_STARTED, rule_names.NOT_APPLIED, rule_names.NO_IMAGE})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -18,7 +18,8 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.support.settings.objectives import Objective
 from sim.verify.checks.contention import shortage_in
-from sim.verify.checks.subjects import FOR_A_STAND_IN, Subjects, not_checked
+from sim.verify.checks.outcome import FOR_A_STAND_IN, not_checked
+from sim.verify.checks.subjects import Subjects
 from sim.verify.events.application_load import Climb
 from sim.verify.events.load import HttpLoad, LoadFigures, Rate
 

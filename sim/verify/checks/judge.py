@@ -9,7 +9,7 @@ from functools import partial
 from sim.history import Observation, only
 from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
-from sim.result import Result, Step
+from sim.result import LIVE_STEPS, Result, Step
 from sim.topology.model import Topology
 from sim.verdict import Status
 from sim.verify.checks.coverage import coverage_of, no_evidence_result
@@ -65,8 +65,6 @@ from sim.verify.events.isolation import Parts
 from sim.verify.events.start import LeftOut, Start
 from sim.verify.events.symptoms import WatchEnded
 
-LIVE_STEPS = (Step.STARTS, Step.ISOLATED, Step.SURVIVES, Step.FAST)
-"""Each records under its own name."""
 DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Result]]] = (
     judge_survives,
     judge_files,

@@ -63,3 +63,12 @@ def shortened(text: str, length: int) -> str:
     if not errors or errors[-1] in text[-length:]:
         return text[-length:]
     return f"{errors[-1][: length // 2 - 1]}\n{text[-length // 2 :]}"
+
+
+NETWORK_ERROR = re.compile(
+    r"timed? ?out|refused|unreachable|no route|no such host|unknown ?host|resol(?:ve|ution)|getaddrinfo|not known"
+    r"|\bE(?:CONN[A-Z]+|NOTFOUND|AI_AGAIN|PIPE)\b|connect|\bdial\b|\bdns\b|socket|handshake|\beof\b|deadline exceeded"
+    r"|network|communications link",
+    re.IGNORECASE,
+)
+"""How programs say that they could not reach something."""

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
+from itertools import chain
 
-from sim.result import Result, Rule, Severity, Step
+from sim.not_checked import NotChecked
+from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.verdict import Entry, Status, closed_verdict, worst
 
 
@@ -136,3 +138,87 @@ def overall_status(steps: Iterable[Iterable[Result]], *, strict: bool, entries: 
         if status := step_status(results, strict=strict):
             statuses.append(status)
     return closed_verdict(statuses, entries)
+
+
+FOR_A_STAND_IN = "Run its real image: --pull, --build, or --image NAME=REFERENCE."
+
+
+def not_checked(reason: NotChecked) -> Details:
+    """For an UNKNOWN that does not count."""
+    return {"origin": Origin.SIM, "not_checked": reason}
+
+
+@dataclass(frozen=True, slots=True)
+class Covered:
+    """One workload's part of a ``Coverage``."""
+
+    is_workload: bool
+    own_program: bool
+    disrupted: bool
+    is_stateful: bool
+    drilled: bool
+    options: tuple[str, ...] = ()
+    stood_for: bool = False
+    application: Application | None = None
+    start_failed: bool = False
+    writes: tuple[JourneyWrites, ...] = ()
+    through_journey: bool = False
+    has_started: bool = False
+    stand_ins: tuple[str, ...] = ()
+    """The containers in which one ran."""
+    created_for: str = ""
+    """The custom resource for which an operator has created it."""
+
+    @property
+    def did_not_start(self) -> bool:
+        """Whether its start failed. What an earlier release has stored says so only of an application."""
+        return self.start_failed or (self.application is not None and self.application.basis is Basis.NOT_STARTED)
+
+
+def summed(covered: Mapping[str, Covered]) -> Coverage:
+    workloads = covered.values()
+    applications = tuple(filter(None, (covered[subject].application for subject in sorted(covered))))
+    return Coverage(
+        workloads=sum(workload.is_workload for workload in workloads),
+        own_programs=sum(workload.own_program for workload in workloads),
+        disrupted=sum(workload.disrupted for workload in workloads),
+        stateful_servers=sum(workload.is_stateful for workload in workloads),
+        drilled_servers=sum(workload.drilled for workload in workloads),
+        options=tuple(sorted({option for workload in workloads for option in workload.options})),
+        same_servers=sum(workload.stood_for for workload in workloads),
+        through_journeys=sum(workload.through_journey for workload in workloads),
+        applications=applications,
+        tested_applications=sum(application.basis.is_work for application in applications) if applications else None,
+        not_started=tuple(subject for subject in sorted(covered) if covered[subject].did_not_start),
+        unready_programs=sum(workload.own_program and workload.did_not_start for workload in workloads),
+        writes=tuple(chain.from_iterable(covered[subject].writes for subject in sorted(covered))),
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Changes:
+    """The differences between two sides. ``better`` are results of the old one. ``undecided`` cannot be compared.
+
+    ``unchanged`` counts the failures of both sides.
+    """
+
+    worse: tuple[Result, ...]
+    better: tuple[Result, ...]
+    undecided: tuple[Result, ...]
+    unchanged: int
+
+    @property
+    def status(self) -> Status:
+        if self.worse:
+            return Status.FAIL
+        return Status.UNKNOWN if self.undecided else Status.PASS
+
+
+@dataclass(frozen=True, slots=True)
+class Repeat:
+    """``drill`` and ``workloads`` are as ``--drills`` and ``--workload`` take them; empty for all."""
+
+    key: tuple[str, str, str]
+    step: Step
+    drill: str = ""
+    workloads: tuple[str, ...] = ()

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
 
 from sim.manifests.discover.supplied import is_supplied
-from sim.result import Result, Step
-from sim.support.object_id import ObjectId
+from sim.manifests.discover.workload_names import shortest_name
+from sim.result import LIVE_STEPS, Result, Step
 from sim.verdict import Status
-from sim.verify.checks.judge import LIVE_STEPS, VerifyEvidence
+from sim.verify.checks.judge import VerifyEvidence
+from sim.verify.checks.outcome import Repeat
 from sim.verify.checks.predicted.upgrade import PREFIX as OF_AN_UPGRADE
 from sim.verify.checks.survives import cron_jobs
 from sim.verify.checks.survives.attempts import last_attempts
@@ -40,16 +40,6 @@ DRILLS_OF: Mapping[str, tuple[str, ...]] = {
     "no-failover": ("partition",),
 }
 """By rule, the drills that measure it, as ``--drills`` names them. A result's facts may name another."""
-
-
-@dataclass(frozen=True, slots=True)
-class Repeat:
-    """``drill`` and ``workloads`` are as ``--drills`` and ``--workload`` take them; empty for all."""
-
-    key: tuple[str, str, str]
-    step: Step
-    drill: str = ""
-    workloads: tuple[str, ...] = ()
 
 
 def repeats_in(evidence: VerifyEvidence, results: Iterable[Result]) -> tuple[Repeat, ...]:
@@ -107,17 +97,3 @@ def _most_significant(result: Result, turns: Sequence[TurnEnd], workloads: set[s
         return is_another_drill, misses_the_cause, preference, misses_the_subject
 
     return min(turns, key=rank)
-
-
-def names_of(workload: ObjectId) -> tuple[str, ...]:
-    """What ``--workload`` takes for it, the shortest first."""
-    in_namespace = f"{workload.created_in}/{workload.name}"
-    return workload.name, in_namespace, f"{workload.kind}/{in_namespace}"
-
-
-def shortest_name(workload: ObjectId, among: Sequence[ObjectId]) -> str:
-    """The shortest of its names that no other of these workloads has."""
-    namesakes = [object_id for object_id in among if object_id != workload and object_id.name == workload.name]
-    taken = {name for namesake in namesakes for name in names_of(namesake)}
-    names = names_of(workload)
-    return next((name for name in names if name not in taken), names[-1])

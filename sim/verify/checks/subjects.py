@@ -17,23 +17,18 @@ from sim.support.object_id import ObjectId
 from sim.support.wording import listed
 from sim.verdict import Fidelity
 from sim.verify.checks.log_excerpts import significant_lines
+from sim.verify.checks.outcome import FOR_A_STAND_IN
 from sim.verify.events.common import NotReady
 from sim.verify.events.drills import DrillSubject
 from sim.verify.events.start import ClusterUsed
 
 _QUOTED_LINES = 4
-FOR_A_STAND_IN = "Run its real image: --pull, --build, or --image NAME=REFERENCE."
 ONLY_A_STAND_IN: Details = {
     "origin": Origin.STAND_IN,
     "not_checked": NotChecked.REPORTED_ELSEWHERE,
     "fix": FOR_A_STAND_IN,
 }
 """For an UNKNOWN that only the real image would decide. The workload's entry counts for the verdict, once."""
-
-
-def not_checked(reason: NotChecked) -> Details:
-    """For an UNKNOWN that does not count."""
-    return {"origin": Origin.SIM, "not_checked": reason}
 
 
 class Subjects:

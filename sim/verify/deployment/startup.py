@@ -7,7 +7,8 @@ import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from sim.cluster.drilled import Activity, Provided
+from sim.cluster.capabilities import Activity
+from sim.cluster.drilled import Provided
 from sim.cluster.inspection.pod_status import is_ending
 from sim.cluster.probing.relay import admit_clients
 from sim.cluster.resources import JOBS, name_of, namespace_of

@@ -7,7 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 
-from sim.cluster.drilled import Activity, Undo
+from sim.cluster.capabilities import Activity
+from sim.cluster.drilled import Undo
 from sim.cluster.permissions import Disruption
 from sim.cluster.resources import Object, name_of, uid_of
 from sim.errors import SimError

@@ -16,6 +16,7 @@ from typing import Any, ClassVar, NamedTuple, Self
 import msgspec
 
 from sim.history import Observation, Outcome
+from sim.verify.events.operations import FIRST_COPY
 
 _IsRecorded = Callable[[Observation], bool]
 _Redact = Callable[[str], str]
@@ -23,7 +24,6 @@ _INLINE = "inline"
 _SCALARS = frozenset({str, int, float, bool, type(None)})
 DRILL_GROUP = "drill_group"
 COPY = "copy"
-FIRST_COPY = 1
 FREE_TEXT = frozenset({"message", "evidence", "log", "transcript"})
 """The fields that quote a server or an event. Names stay as they are, even if a password is called the same."""
 NOT_WRITTEN = {"written": False}

@@ -11,16 +11,6 @@ from sim.verify.events import operations as ops
 from sim.verify.events.event import Event, Record
 from sim.verify.events.servers import Write
 
-_KIND = "Journey "
-
-
-def journey_target(name: str) -> str:
-    return _KIND + name
-
-
-def journey_name(target: str) -> str:
-    return target.removeprefix(_KIND)
-
 
 @dataclass(frozen=True, order=True)
 class DataPlace(Record):

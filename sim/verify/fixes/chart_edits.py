@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import Any
 
 from sim.manifests.read.chart_dependencies import key_of_dependency
-from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import Location, Manifest
 from sim.manifests.read.ownership import chart_of
+from sim.manifests.read.repository import CHART_FILE
 from sim.manifests.units.finding import Unit
 from sim.servers.discovered.container import FieldPath
 from sim.verify.fixes import templates

@@ -21,8 +21,9 @@ from sim.verify.fixes.tree import Tree
 from sim.verify.report.causes import summary_of
 from sim.verify.report.fixes import PATCH_FILE, POLICIES_FILE, Fix, FixState
 from sim.verify.report.model import Report
-from sim.verify.saved.folder import save_fixes
-from sim.verify.sources import Sources, scratch_folder
+from sim.verify.saved.writing import save_fixes
+from sim.verify.scratch import scratch_folder
+from sim.verify.sources import Sources
 
 _TRACEBACK_FILE = "fix-traceback.txt"
 

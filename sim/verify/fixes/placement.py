@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 from sim.manifests.read.ownership import chart_of, is_published
 from sim.manifests.units.finding import Unit
-from sim.manifests.units.following import deployers_in
+from sim.manifests.units.gitops import deployers_in
 from sim.verify.fixes.change import Change, Edit, NoPatchError
 from sim.verify.fixes.chart_edits import DEFAULTS_FILE, ChartPlacer, is_rendered_by_chart, values_files_of
 from sim.verify.fixes.manifest_edits import ManifestPlacer

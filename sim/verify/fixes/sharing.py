@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import Manifest
 from sim.manifests.read.ownership import chart_of
+from sim.manifests.read.repository import CHART_FILE
 from sim.manifests.units.finding import Unit
 from sim.result import Result, Step
 from sim.support.object_id import ObjectId

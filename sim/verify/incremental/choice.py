@@ -10,14 +10,14 @@ from sim.support.object_id import ObjectId
 from sim.support.settings.objectives import keys_for
 from sim.verdict import Status
 from sim.verify.checks.fast import SLOW_SERVER
-from sim.verify.checks.repeats import Repeat
+from sim.verify.checks.outcome import Repeat
 from sim.verify.checks.starts.objects import NOT_APPLIED
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.drills.table import DRILLS
 from sim.verify.incremental.digests import Images
 from sim.verify.incremental.relations import Relations
-from sim.verify.saved.carried import OF_CLIENTS, OF_CONNECTIONS
 from sim.verify.saved.inputs import Inputs
+from sim.verify.saved.joining import OF_CLIENTS, OF_CONNECTIONS
 from sim.verify.scope import Scope
 from sim.verify.steps.fast import rate_settings
 

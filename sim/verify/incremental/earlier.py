@@ -8,21 +8,21 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.manifests.discover.inventory import Inventory
-from sim.result import NOWHERE, Replacement, Result, Step, StepRun
+from sim.result import LIVE_STEPS, NOWHERE, Replacement, Result, Step, StepRun
 from sim.servers.discovered.container import FieldPath
 from sim.support.object_id import ObjectId
 from sim.verdict import Status
-from sim.verify.checks.coverage import Covered
-from sim.verify.checks.judge import LIVE_STEPS
+from sim.verify.checks.outcome import Covered, Repeat
 from sim.verify.checks.predicted.upgrade import PREFIX as OF_AN_UPGRADE
-from sim.verify.checks.repeats import Repeat
 from sim.verify.incremental.choice import is_undecided
 from sim.verify.incremental.digests import KEY_VARIABLE
 from sim.verify.incremental.relations import Relations
-from sim.verify.saved.carried import OF_CLIENTS, OF_CONNECTIONS, Anchor, Carried
-from sim.verify.saved.folder import EVIDENCE_FILE, read_folder
+from sim.verify.saved.carried import Anchor, Carried
+from sim.verify.saved.folder import read_folder
 from sim.verify.saved.inputs import Inputs
 from sim.verify.saved.inventory import Places
+from sim.verify.saved.joining import OF_CLIENTS, OF_CONNECTIONS
+from sim.verify.saved.writing import EVIDENCE_FILE
 from sim.verify.scope import Scope
 
 

@@ -10,14 +10,13 @@ from sim.report.groups import ResultGroup, alike, grouped
 from sim.result import Result
 from sim.support.wording import some
 from sim.verdict import Status
+from sim.verify.checks import rule_names
 from sim.verify.checks.outcome import counted_status
-from sim.verify.checks.starts.workloads import NOT_STARTED
-from sim.verify.checks.survives.journeys.rules import NOT_TESTED
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import short_names
 
-_OF_STARTS = frozenset({NOT_STARTED.name, "not-applied"})
-_OF_JOURNEYS = frozenset({NOT_TESTED.name, "journey-fails"})
+_OF_STARTS = frozenset({rule_names.NOT_STARTED, "not-applied"})
+_OF_JOURNEYS = frozenset({rule_names.NOT_TESTED, "journey-fails"})
 _OF_REQUESTS = frozenset({"url-fails", "route-fails", "route-not-served"})
 _OF_PODS = frozenset({"container-crashes", "pod-fails"})
 
@@ -106,7 +105,7 @@ def _not_checked(report: Report) -> list[Result]:
 
 def _is_failed_start(result: Result) -> bool:
     """Whether its pods were seen to fail. A stand-in, or a resource without its operator, has no evidence."""
-    if result.rule.name != NOT_STARTED.name or result.status is Status.PASS or not result.subject:
+    if result.rule.name != rule_names.NOT_STARTED or result.status is Status.PASS or not result.subject:
         return False
     return not result.not_checked or bool(result.evidence)
 
@@ -129,7 +128,7 @@ def _groups(results: Sequence[Result], down: Collection[str]) -> list[ResultGrou
 
 
 def _title(group: ResultGroup, names: Sequence[str], down: Collection[str], suffix: str) -> str:
-    if group.rule.name == NOT_STARTED.name and group.results[0].subject in down:
+    if group.rule.name == rule_names.NOT_STARTED and group.results[0].subject in down:
         return f"{some(names)} failed to start{suffix}"
-    title = group.rule.title if group.rule.name == NOT_TESTED.name else group.title
+    title = group.rule.title if group.rule.name == rule_names.NOT_TESTED else group.title
     return f"{title}{suffix} ({some(names)})" if names else title + suffix

@@ -9,8 +9,6 @@ from sim.history import Observation
 from sim.support.settings.toml_text import printable_text, toml_value
 from sim.verify.events.journey_drafts import TO_FILL_IN, DraftRequest, JourneyDrafted
 
-DRAFTS_FILE = "journeys.toml"
-
 
 def drafts_in(observations: Sequence[Observation]) -> str:
     """Valid TOML, whatever the applications have called their fields. Empty without a draft."""

@@ -5,23 +5,31 @@ from __future__ import annotations
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
 
 from sim.manifests.units.guesses import survey_of
 from sim.report.groups import short_name
 from sim.result import Replacement, Result, Severity, Step, StepRun, has_live_step
 from sim.support.wording import counted, listed
 from sim.verdict import Entry, Status, closed_verdict
-from sim.verify.checks.against import Changes
-from sim.verify.checks.outcome import Application, Coverage, is_measurement, overall_status
-from sim.verify.checks.repeats import Repeat
+from sim.verify.checks.outcome import Application, Changes, Coverage, Repeat, is_measurement, overall_status
 from sim.verify.report.fixes import Fix
-from sim.verify.report.pictures.measured import Measured
-from sim.verify.report.pictures.target import TargetPicture
+from sim.verify.report.pictures.nodes import TargetPicture
 from sim.verify.report.pictures.workloads import WorkloadRow
 from sim.verify.report.repeat_command import RepeatCommand
 from sim.verify.report.rows import ServerRow, UnitRow
 from sim.verify.report.supplied import SuppliedRow
 from sim.verify.report.time_spent import PhaseSpan
+
+if TYPE_CHECKING:
+    from sim.verify.report.pictures.measured import Measured
+else:
+    # msgspec reads the annotations of a stored Report, which never has this: it is derived from the history again.
+    # The real class would import every check of the live steps.
+    Measured = Any
+
+
+DRAFTS_FILE = "journeys.toml"
 
 
 @dataclass(frozen=True, slots=True)

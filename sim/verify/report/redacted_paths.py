@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from sim.support.redaction import GATE
 from sim.verify.checks.outcome import Application
 from sim.verify.report.model import Report
-from sim.verify.report.pictures.journeys import JourneyPath, Stop
+
+if TYPE_CHECKING:
+    from sim.verify.report.pictures.journeys import JourneyPath, Stop
 
 
 def with_redacted_paths(report: Report) -> Report:

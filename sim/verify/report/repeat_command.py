@@ -6,7 +6,7 @@ import shlex
 from dataclasses import dataclass
 
 from sim.result import Step
-from sim.verify.checks.repeats import Repeat
+from sim.verify.checks.outcome import Repeat
 from sim.verify.events.operations import CRON_JOBS, UPGRADE
 
 

@@ -9,12 +9,10 @@ from dataclasses import dataclass
 from sim.result import Result, Severity, Step, StepRun
 from sim.support.wording import counted, some
 from sim.verdict import Status
-from sim.verify.checks.against import Changes
-from sim.verify.checks.outcome import Basis, JourneyWrites, step_status
+from sim.verify.checks.outcome import Basis, Changes, JourneyWrites, step_status
 from sim.verify.report.causes import causes_of, expected_causes
 from sim.verify.report.gaps import in_both_versions
-from sim.verify.report.journey_drafts import DRAFTS_FILE
-from sim.verify.report.model import Against, Report
+from sim.verify.report.model import DRAFTS_FILE, Against, Report
 from sim.verify.report.pictures.workloads import short_names
 from sim.verify.report.supplied import supplied_sentence
 

@@ -8,8 +8,8 @@ from sim.report.groups import short_name
 from sim.result import Result
 from sim.support.wording import some
 from sim.verdict import Fidelity, Status
+from sim.verify.checks import rule_names
 from sim.verify.checks.log_excerpts import significant_lines
-from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.report.fixes import Fix, FixState
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import short_names
@@ -45,7 +45,9 @@ def single_points(report: Report) -> list[str]:
     """The workloads without which the platform had no service, as step 5 measured them. Also accepted ones."""
     results = report.failures if report.against else report.results
     subjects = [
-        result.subject for result in results if result.rule.name == SINGLE_POINT.name and result.status is Status.FAIL
+        result.subject
+        for result in results
+        if result.rule.name == rule_names.SINGLE_POINT and result.status is Status.FAIL
     ]
     names = short_names({*subjects, *(row.subject for row in report.workload_rows)})
     return [names[subject] for subject in subjects]

@@ -12,8 +12,7 @@ from sim.verify.report.formats.document import JSON_FILE, render_json
 from sim.verify.report.formats.junit import render_junit
 from sim.verify.report.formats.markdown import render_markdown
 from sim.verify.report.formats.sarif import render_sarif
-from sim.verify.report.journey_drafts import DRAFTS_FILE
-from sim.verify.report.model import Report
+from sim.verify.report.model import DRAFTS_FILE, Report
 from sim.verify.report.supplied import SUPPLY_FILE
 
 

@@ -10,19 +10,21 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.history import Observation
-from sim.result import Origin, Result, Step, StepRun, unfinished
+from sim.result import LIVE_STEPS, Origin, Result, Step, StepRun, unfinished
 from sim.support.stored_files import TOPOLOGY_FILE, read_text
 from sim.support.wording import listed, some
 from sim.verdict import Status
-from sim.verify.checks.judge import LIVE_STEPS, VerifyEvidence
+from sim.verify.checks.judge import VerifyEvidence
 from sim.verify.checks.outcome import counted_status, no_evidence
 from sim.verify.checks.survives.attempts import is_worse_failure
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import DrillsPlanned, DrillSubject
-from sim.verify.events.event import COPY, FIRST_COPY, copy_of
+from sim.verify.events.event import COPY, copy_of
+from sim.verify.events.operations import FIRST_COPY
 from sim.verify.report.model import Report, Shards
 from sim.verify.report.time_spent import PhaseSpan
-from sim.verify.saved.folder import Saved, judged_again, read_folder
+from sim.verify.saved.folder import judged_again, read_folder
+from sim.verify.saved.model import Saved
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import chain
+from typing import TYPE_CHECKING
 
 from sim.errors import SimError
 from sim.facts import Facts, Problem
-from sim.manifests.audit.answers import ServerAnswers
 from sim.manifests.audit.audit import Audit, auditor_of
 from sim.manifests.pods import Pods
 from sim.manifests.units.finding import Unit
@@ -26,7 +26,10 @@ from sim.verify.checks.accepted.stray_logins import stray_login_results
 from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.predicted.table import PREDICTIONS
 from sim.verify.context import Verification
-from sim.verify.steps.documented import as_documented
+
+if TYPE_CHECKING:
+    from sim.manifests.audit.answers import ServerAnswers
+
 
 _MAX_REASONS = 3
 
@@ -176,6 +179,8 @@ def _ask(context: Verification, answers: dict[str, ServerAnswers], *, on_cluster
     if on_cluster and context.manifests.read:
         may_build = context.once(operators_under_way) or not has_images(WITHOUT_METRICS)
         if Step.DOCUMENTED in context.steps and context.topology and may_build:
+            from sim.verify.steps.documented import as_documented  # noqa: PLC0415
+
             with suppress(SimError):  # step 2 reports it in its turn
                 context.hooks.on_results(Step.DOCUMENTED, as_documented(context))  # a build takes minutes
         api = context.once(drilled_cluster).api

@@ -25,7 +25,8 @@ from sim.verify.events import operations as ops
 from sim.verify.events.application_load import AfterLoad, Climb
 from sim.verify.events.clients import Depends
 from sim.verify.events.drills import TurnEnd
-from sim.verify.events.journeys import JourneyTried, journey_name
+from sim.verify.events.journey_names import journey_name
+from sim.verify.events.journeys import JourneyTried
 from sim.verify.observers.clients import needs_of, record_needs
 from sim.verify.observers.http.http_load import target_of
 from sim.verify.observers.load.aftermath import await_recovery, restarts_since
@@ -40,7 +41,7 @@ from sim.verify.options import NO_DRILLS, LiveOptions
 from sim.verify.report.time_spent import RunPhase
 from sim.verify.steps.account import working_journeys, working_routes
 from sim.verify.steps.drills_at_rate import DrillsAtRate
-from sim.verify.steps.results import judged_so_far
+from sim.verify.steps.interim import judged_so_far
 
 _MAX_FLOWS = 16
 _MAX_CLIMBS = 4

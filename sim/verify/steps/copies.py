@@ -25,7 +25,8 @@ from sim.verify.drills.schedule import Schedule, ScheduledTurn, longest_group_s
 from sim.verify.drills.side_by_side import TrackProgress, run_side_by_side
 from sim.verify.drills.track import Trust
 from sim.verify.events import operations as ops
-from sim.verify.events.event import FIRST_COPY, TrackId
+from sim.verify.events.event import TrackId
+from sim.verify.events.operations import FIRST_COPY
 from sim.verify.events.start import Start
 from sim.verify.observers.http.http_requests import first_answers, usable_routes
 from sim.verify.observers.journeys.observer import Journeys
@@ -34,7 +35,8 @@ from sim.verify.report.time_spent import RunPhase
 from sim.verify.scope import Scope
 from sim.verify.steps.account import given_up_in
 from sim.verify.steps.drill_site import DrillSite, still_running, survey_for_drills
-from sim.verify.steps.results import judged_so_far, results_of
+from sim.verify.steps.interim import judged_so_far
+from sim.verify.steps.results import results_of
 
 _POLL_S = 0.1
 

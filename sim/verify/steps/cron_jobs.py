@@ -18,7 +18,7 @@ from sim.manifests.discover.model import Workload
 from sim.result import Result
 from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.verify.checks.subjects import FOR_A_STAND_IN
+from sim.verify.checks.outcome import FOR_A_STAND_IN
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import BY_HAND
 from sim.verify.cluster.symptoms.owners import copy_of

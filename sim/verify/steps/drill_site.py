@@ -25,7 +25,8 @@ from sim.verify.drills.side_by_side import TrackProgress
 from sim.verify.drills.survey import Survey
 from sim.verify.drills.track import Track, Trust
 from sim.verify.events import operations as ops
-from sim.verify.events.event import FIRST_COPY, TrackId
+from sim.verify.events.event import TrackId
+from sim.verify.events.operations import FIRST_COPY
 from sim.verify.observers.attempts import DrillAttempts
 from sim.verify.observers.clients import needs_of, observing
 from sim.verify.observers.http.http_requests import Routes
@@ -33,7 +34,7 @@ from sim.verify.observers.journeys.observer import Journeys
 from sim.verify.observers.journeys.path import JourneyPath
 from sim.verify.observers.lasting_connections import LastingConnections
 from sim.verify.report.time_spent import RunPhase
-from sim.verify.steps.results import judged_so_far
+from sim.verify.steps.interim import judged_so_far
 
 
 def still_running(platform: Deployed) -> list[Workload]:

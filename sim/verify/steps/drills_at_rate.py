@@ -30,7 +30,7 @@ from sim.verify.observers.load.aftermath import await_recovery
 from sim.verify.observers.load.flows import Flow
 from sim.verify.observers.load.stages import StageRunner
 from sim.verify.report.time_spent import RunPhase
-from sim.verify.steps.results import judged_so_far
+from sim.verify.steps.interim import judged_so_far
 
 _SHARE_OF_HELD = 0.8
 _STEADY_S = 5.0

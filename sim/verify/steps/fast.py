@@ -12,7 +12,7 @@ from functools import partial
 
 from sim.checks import operations as ledger_ops
 from sim.checks.statistics.histogram import Latencies
-from sim.cluster.drilled import Activity
+from sim.cluster.capabilities import Activity
 from sim.engine.tunnel.sharing import CROSSED, is_tunnelled
 from sim.errors import Refused, SimError
 from sim.history import History, Outcome

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from sim.cluster.drilled import Activity
+from sim.cluster.capabilities import Activity
 from sim.cluster.inspection.pod_status import has_ended, is_ending, is_ready
 from sim.cluster.policies import namespace_from, pod_of, policy_of
 from sim.cluster.probing.own_pods import is_own

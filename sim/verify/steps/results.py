@@ -2,22 +2,15 @@
 
 from __future__ import annotations
 
-import math
 import traceback
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import replace
-from functools import partial
+from collections.abc import Callable, Iterable, Iterator
 
 from sim.errors import SimError
 from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.support.gated_output import write_gated
 from sim.support.redaction import GATE
-from sim.verdict import Status
-from sim.verify.checks.judge import judge_step
-from sim.verify.checks.survives.journeys.rules import may_be_withdrawn
 from sim.verify.context import Verification
 from sim.verify.events import operations as ops
-from sim.verify.events.event import TrackId, track_of
 
 StepFunction = Callable[[Verification], Iterable[Result]]
 
@@ -29,38 +22,12 @@ def accounting_step(context: Verification) -> Step:
     return Step.STARTS if Step.STARTS in context.steps else context.steps[-1]
 
 
-def tell_so_far(step: Step, context: Verification) -> None:
-    """Passes on what a live step has found so far, since it takes minutes."""
-    context.hooks.on_results(step, results_of(step, context, partial(judged_so_far, step)))
-
-
-def tell_between_drills(context: Verification, until_s: Mapping[TrackId, float] | None = None) -> None:
-    """Passes on only what is final: another attempt may decide what is unknown."""
-
-    def final(_context: Verification) -> Iterable[Result]:
-        results = judged_so_far(Step.SURVIVES, context, until_s)
-        return (result for result in results if result.status is not Status.UNKNOWN and not may_be_withdrawn(result))
-
-    context.hooks.on_results(Step.SURVIVES, results_of(Step.SURVIVES, context, final))
-
-
-def judged_so_far(
-    step: Step, context: Verification, until_s: Mapping[TrackId, float] | None = None
-) -> Iterable[Result]:
-    """``until_s``: the tracks that count, and up to when. A turn in progress would be judged on half of it."""
-    if context.state.evidence is None:
-        return ()
-    evidence = context.state.evidence()
-    if until_s is not None:
-        settled = [seen for seen in evidence.observations if seen.t_s <= until_s.get(track_of(seen), -math.inf)]
-        evidence = replace(evidence, observations=settled)
-    return judge_step(step, context.steps, evidence, finished=False)
-
-
 def judged(step: Step, context: Verification, *, finished: bool) -> Iterable[Result]:
     """The step's results that follow from the history."""
     if context.state.evidence is None:
         return ()
+    from sim.verify.checks.judge import judge_step  # noqa: PLC0415 - it imports every check of the live steps
+
     return judge_step(step, context.steps, context.state.evidence(), finished=finished)
 
 

@@ -6,14 +6,15 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
 
-from sim.cluster.drilled import Activity, Work
+from sim.cluster.capabilities import Activity
+from sim.cluster.drilled import Work
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.volumes import node_bound_volume
+from sim.manifests.discover.workload_names import shortest_name
 from sim.result import Step
 from sim.support.object_id import ObjectId
 from sim.support.wording import listed
-from sim.verify.checks.repeats import shortest_name
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import outcome_of
 from sim.verify.context import Verification
@@ -51,7 +52,7 @@ from sim.verify.report.time_spent import RunPhase
 from sim.verify.steps.account import working_journeys, working_routes
 from sim.verify.steps.copies import Copies, count_copies, further_copies
 from sim.verify.steps.drill_site import DrillSite, still_running, survey_for_drills, with_connections
-from sim.verify.steps.results import tell_between_drills, tell_so_far
+from sim.verify.steps.interim import tell_between_drills, tell_so_far
 
 Representatives = Mapping[ObjectId, ObjectId]
 """A workload → the one of the same shape that is drilled in its place."""

@@ -8,16 +8,20 @@ from dataclasses import replace
 from functools import partial
 
 from sim.errors import SimError
-from sim.result import Origin, Result, Step, StepRun, unfinished
-from sim.verify.checks.judge import LIVE_STEPS
+from sim.result import LIVE_STEPS, Origin, Result, Step, StepRun, unfinished
 from sim.verify.context import Verification
 from sim.verify.report.time_spent import RunPhase
 from sim.verify.steps.accepted import accepted
-from sim.verify.steps.documented import as_documented
 from sim.verify.steps.results import StepFunction, accounting_step, judged, results_of
 
 # The live steps only write history. They are imported when they run: the servers' drivers would double the time that
 # steps 1 and 2 take to begin.
+
+
+def _documented(context: Verification) -> Iterable[Result]:
+    from sim.verify.steps.documented import as_documented  # noqa: PLC0415
+
+    return as_documented(context)
 
 
 def _starts(context: Verification) -> Iterable[Result]:
@@ -50,7 +54,7 @@ def _fast(context: Verification) -> Iterable[Result]:
 
 STEPS: Mapping[Step, StepFunction] = {
     Step.ACCEPTED: accepted,
-    Step.DOCUMENTED: as_documented,
+    Step.DOCUMENTED: _documented,
     Step.STARTS: _starts,
     Step.ISOLATED: _isolated,
     Step.SURVIVES: _survives,

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
 from sim.manifests.discover.inventory import Inventory
 from sim.support.object_id import ObjectId
-from sim.verify.events.start import Guess
 from sim.verify.report.supplied import SuppliedRow
+
+if TYPE_CHECKING:
+    from sim.verify.events.start import Guess
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,8 @@ from pathlib import Path
 
 from sim.errors import BadInput
 from sim.manifests.read.repository import Repository
-from sim.verify.sources import Sources, scratch_folder
+from sim.verify.scratch import scratch_folder
+from sim.verify.sources import Sources
 
 _GIT_TIMEOUT_S = 120
 

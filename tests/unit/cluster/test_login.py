@@ -14,7 +14,7 @@ import pytest
 
 from sim.cluster import streams
 from sim.cluster.api import Context, KubernetesApi
-from sim.cluster.drilled import Activity
+from sim.cluster.capabilities import Activity
 from sim.cluster.shared.consent import ask_consent
 from sim.errors import BadInput, Refused
 from tests.unit.samples.api_server_stub import ApiServer, api_server

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from sim.cluster.api import Context, KubernetesApi
-from sim.cluster.drilled import Activity
+from sim.cluster.capabilities import Activity
 from sim.cluster.pods.view import main_container, with_variables
 from sim.cluster.probing import own_pods
 from sim.cluster.probing.containers import run_in_pod

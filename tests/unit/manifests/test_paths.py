@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from sim.errors import BadInput
-from sim.manifests.read.charts import ChartOptions
+from sim.manifests.read.chart_options import ChartOptions
 from sim.manifests.read.manifest_set import Location, ManifestSet, UnreadCause
 from sim.manifests.read.paths import read_paths
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from sim.manifests.discover.inventory import discover
-from sim.manifests.read.charts import ChartOptions
+from sim.manifests.read.chart_options import ChartOptions
 from sim.manifests.read.paths import read_paths
 from sim.support.redaction import GATE
 from tests.unit.samples.repositories import chart, deployment, made, write

@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from types import SimpleNamespace
 
-from sim.cluster.drilled import ON_OWN_CLUSTER, Provided
+from sim.cluster.capabilities import ON_OWN_CLUSTER
+from sim.cluster.drilled import Provided
 from sim.cluster.inspection.written_files import Listing, WrittenFile
 from sim.history import History
 from sim.verify.cluster.recorder import Recorder

@@ -21,7 +21,7 @@ from sim.verify.events import operations as ops
 from sim.verify.events.clients import Stuck
 from sim.verify.events.event import COPY, DRILL_GROUP, Event
 from sim.verify.events.start import Start
-from sim.verify.saved.folder import EVIDENCE_FILE
+from sim.verify.saved.writing import EVIDENCE_FILE
 from tests.recordings.archive import RECORDINGS, SUFFIX, read_archive, recorded_names
 from tests.unit.samples.verifications.verify_live_sample import seen
 

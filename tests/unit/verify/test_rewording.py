@@ -15,7 +15,8 @@ from sim.cli.verify.command import verify_manifests
 from sim.result import Result, Rule
 from sim.verify.report.causes import causes_of, expected_causes
 from sim.verify.report.model import Report
-from sim.verify.saved.folder import EVIDENCE_FILE, judge_folder, read_folder
+from sim.verify.saved.folder import judge_folder, read_folder
+from sim.verify.saved.writing import EVIDENCE_FILE
 from tests.recordings.archive import RECORDINGS, SUFFIX, read_archive, recorded_names
 from tests.unit.samples.repositories import deployment, made, service
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from sim.verify.sources import scratch_folder
+from sim.verify.scratch import scratch_folder
 
 
 def test_only_the_folder_of_a_process_that_has_ended_is_removed(

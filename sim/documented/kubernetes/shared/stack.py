@@ -12,7 +12,7 @@ from typing import NoReturn
 
 from sim.clock import SystemClock
 from sim.cluster.api import Context, KubernetesApi
-from sim.cluster.drilled import Activity
+from sim.cluster.capabilities import Activity
 from sim.cluster.inspection.readiness import has_condition
 from sim.cluster.pods.server_pods import ServerPods
 from sim.cluster.pods.view import PodView, main_container

@@ -15,10 +15,9 @@ from sim.manifests.discover.connections.hosts import host_aliases, hosts_in, res
 from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.containers import content_of
 from sim.manifests.discover.model import Service, Workload
+from sim.manifests.read.chart_values import line_at
 from sim.manifests.read.manifest_set import FieldPath
-from sim.manifests.read.pipelines import line_at
 from sim.manifests.read.values import mapping
-from sim.policies.name_resolution import dns_protocol
 from sim.policies.objects import Direction, NetworkPolicy, Pod, PodPort, PolicyCluster, Protocol
 from sim.support.object_id import ObjectId
 
@@ -293,6 +292,8 @@ def _dns_blocked(audited: Audited) -> Iterator[Remark]:
 
     @cache
     def protocol(policies: tuple[NetworkPolicy, ...]) -> Protocol | None:
+        from sim.policies.name_resolution import dns_protocol  # noqa: PLC0415 - only a NetworkPolicy needs it
+
         names = {"kube-system", policies[0].namespace, *(server.namespace for server in servers)}
         namespaces = tuple(audited.namespaces[name] for name in names if name in audited.namespaces)
         return dns_protocol(PolicyCluster(namespaces, servers, policies))

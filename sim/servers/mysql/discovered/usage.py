@@ -15,9 +15,9 @@ from sim.servers.discovered.searching import Searching
 from sim.servers.discovered.tables import STATEMENT_TIMEOUT_S, Fetch, Table, contents_of, count_rows, search_tables
 from sim.servers.discovered.usage import IdSearch, SearchResult
 from sim.servers.discovered.usage_access import ClientSession, Contents, PodAccess, Rejection, Rejections, UsageAccess
-from sim.servers.ledger_store import SCRATCH
 from sim.servers.mysql import driver
 from sim.servers.mysql.dump_session import backticked, literal
+from sim.servers.scratch import SCRATCH
 
 _Connect = Callable[[Login], "driver.Connection"]
 

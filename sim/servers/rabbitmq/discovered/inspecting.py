@@ -11,8 +11,8 @@ from typing import Any
 
 from sim.errors import Refused, Unreachable
 from sim.servers.discovered.clustering import Command, Membership, Queue
-from sim.servers.ledger_store import SCRATCH
 from sim.servers.rabbitmq.administration.erlang import evaluate
+from sim.servers.scratch import SCRATCH
 
 IGNORES = "cluster_partition_handling is ignore"
 _MIRRORING = "ha-"

@@ -8,8 +8,8 @@ from urllib.parse import quote
 
 from sim.errors import Unreachable
 from sim.servers.discovered.persistence import Persistence, Risk, RunningPod
-from sim.servers.ledger_store import SCRATCH
 from sim.servers.rabbitmq.discovered.inspecting import lasting
+from sim.servers.scratch import SCRATCH
 
 QueueRow = Mapping[str, Any]
 

@@ -10,9 +10,9 @@ from typing import Any
 
 from sim.errors import Refused
 from sim.servers.discovered.login import Login
-from sim.servers.ledger_store import SCRATCH
 from sim.servers.redis.discovered.connection import RedisConnection
 from sim.servers.redis.discovered.sharded_ledger import ShardedLedger
+from sim.servers.scratch import SCRATCH
 
 _KEYS_AT_ONCE = 1000
 

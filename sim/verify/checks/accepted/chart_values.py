@@ -8,8 +8,8 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from sim.manifests.read.chart_values import document_of, text_of
-from sim.manifests.read.charts import CHART_FILE
 from sim.manifests.read.manifest_set import Location, ManifestSet
+from sim.manifests.read.repository import CHART_FILE
 from sim.manifests.read.values import entries, mapping
 from sim.result import Place, Result, Rule, Severity, Step
 from sim.support.marked_yaml import Plain

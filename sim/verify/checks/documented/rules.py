@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Unpack
+from typing import TYPE_CHECKING, Unpack
 
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Rule, Severity, Step
-from sim.topology.model import Topology
+
+if TYPE_CHECKING:
+    from sim.topology.model import Topology
+
 
 _CRITICAL, _ERROR, _WARNING = Severity.CRITICAL, Severity.ERROR, Severity.WARNING
 KIND_OF_ASPECT = {"autoscaler": "HorizontalPodAutoscaler", "disruption budget": "PodDisruptionBudget"}

@@ -11,13 +11,6 @@ from sim.verify.events.common import NotReady
 
 OF_THE_PROGRAM = frozenset({"CrashLoopBackOff", "Unhealthy", "NotListening", "NotReady", "BackoffLimitExceeded"})
 _CRASHES = frozenset({"CrashLoopBackOff", "BackoffLimitExceeded"})
-NETWORK_ERROR = re.compile(
-    r"timed? ?out|refused|unreachable|no route|no such host|unknown ?host|resol(?:ve|ution)|getaddrinfo|not known"
-    r"|\bE(?:CONN[A-Z]+|NOTFOUND|AI_AGAIN|PIPE)\b|connect|\bdial\b|\bdns\b|socket|handshake|\beof\b|deadline exceeded"
-    r"|network|communications link",
-    re.IGNORECASE,
-)
-"""How programs say that they could not reach something."""
 NOT_PULLED = frozenset({"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull"})
 NOT_PERMITTED = re.compile(r"not permitted|permission denied|read-only|\bE(?:PERM|ACCES|ROFS)\b", re.IGNORECASE)
 NO_FILE = re.compile(r"no such file|not found|ENOENT|does not exist", re.IGNORECASE)

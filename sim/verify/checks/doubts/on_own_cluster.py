@@ -20,7 +20,6 @@ from sim.support.wording import listed
 from sim.verify.checks.doubts.failure import (
     FROM_A_SERVER,
     NAME_NOT_FOUND,
-    NETWORK_ERROR,
     NO_FILE,
     NO_SCHEMA,
     NOT_PERMITTED,
@@ -29,8 +28,9 @@ from sim.verify.checks.doubts.failure import (
     UNTRUSTED_CERTIFICATE,
     Failure,
 )
-from sim.verify.checks.log_excerpts import error_lines
-from sim.verify.checks.subjects import FOR_A_STAND_IN, Subjects, container_named
+from sim.verify.checks.log_excerpts import NETWORK_ERROR, error_lines
+from sim.verify.checks.outcome import FOR_A_STAND_IN
+from sim.verify.checks.subjects import Subjects, container_named
 from sim.verify.events.start import Guess, Start
 from sim.verify.events.symptoms import OOM_KILLED, Symptom, SymptomKind
 

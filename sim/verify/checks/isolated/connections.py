@@ -15,7 +15,8 @@ from sim.servers.discovered.store import TopologySection
 from sim.stacks.probing.model import Reach
 from sim.support.wording import counted, listed
 from sim.topology.model import Topology
-from sim.verify.checks.subjects import Subjects, is_shared, not_checked
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.subjects import Subjects, is_shared
 from sim.verify.events import operations as ops
 from sim.verify.events.isolation import Canary, ConnectionProbe, NothingToProbe
 

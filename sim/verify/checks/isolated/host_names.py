@@ -19,7 +19,9 @@ from sim.servers.stores import STORES
 from sim.stacks.probing.model import Reach
 from sim.support.wording import counted, listed
 from sim.verify.checks.isolated.connections import canary_doubt
-from sim.verify.checks.subjects import Subjects, container_named, is_shared, not_checked
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.rule_names import HOST_ASPECTS
+from sim.verify.checks.subjects import Subjects, container_named, is_shared
 from sim.verify.events.isolation import HostName
 
 UNREACHABLE = Rule(
@@ -36,16 +38,6 @@ UNREACHABLE = Rule(
     fix="Correct the Service's name, namespace or port in the variable, or allow the connection and DNS in the "
     "NetworkPolicies.",
 )
-ASPECTS = {
-    Problem.DNS_BLOCKED: "DNS does not answer",
-    Problem.NAME_NOT_FOUND: "the name does not resolve",
-    Problem.POD_NAME_NOT_FOUND: "its Service has no pod of that name",
-    Problem.CONNECTION_DROPPED: "the policies drop the connection",
-    Problem.CONNECTION_REFUSED: "the connection is refused",
-    Problem.SERVICE_LACKS_PORT: "its Service has no such port",
-    Problem.SERVICE_WITHOUT_PODS: "its Service selects none of these pods",
-}
-"""Users accept findings by these words, in aspects and cause keys. They stay when the messages are reworded."""
 _MIN_NAME_SIMILARITY = 0.75
 
 
@@ -204,7 +196,7 @@ def _unreached(subject: str, diagnosis: _Diagnosis, hosts: Sequence[HostReferenc
     if diagnosis.problem is None:
         details["aspect"] = f"{variable}: {diagnosis.what}"
         return UNREACHABLE.unknown(subject, message, evidence, **details)
-    details["aspect"] = f"{variable}: {ASPECTS[diagnosis.problem]}"
+    details["aspect"] = f"{variable}: {HOST_ASPECTS[diagnosis.problem]}"
     details["severity"] = Severity.ERROR if diagnosis.is_certain and _is_used(first) else Severity.WARNING
     return UNREACHABLE.failed(subject, message, evidence, **details)
 

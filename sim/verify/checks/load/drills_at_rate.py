@@ -15,7 +15,8 @@ from sim.verify.checks.fast import MIN_ANSWERS, objective_text
 from sim.verify.checks.load.bottleneck import FAILS_REQUESTS_S
 from sim.verify.checks.load.overload import how_it_ended, stage_text
 from sim.verify.checks.load.stages import has_errors, rounded
-from sim.verify.checks.subjects import Subjects, not_checked
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.subjects import Subjects
 from sim.verify.events.application_load import DrillAtRate, Pods, Stage
 
 CAPACITY_LOST = Rule(

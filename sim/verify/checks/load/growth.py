@@ -10,12 +10,14 @@ from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
+from sim.verify.checks import rule_names
 from sim.verify.checks.load.stages import rounded
-from sim.verify.checks.subjects import Subjects, not_checked
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.subjects import Subjects
 from sim.verify.events.application_load import Gauge, Growth, Holding
 
 GROWS = Rule(
-    "resource-grows",
+    rule_names.GROWS,
     Step.FAST,
     Severity.WARNING,
     "An application holds more with every request",

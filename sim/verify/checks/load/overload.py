@@ -14,16 +14,18 @@ from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.support.settings.objectives import Objective
 from sim.support.wording import counted
 from sim.verdict import Status
+from sim.verify.checks import rule_names
 from sim.verify.checks.contention import shortage_in, undecided_by
 from sim.verify.checks.fast import MIN_ANSWERS, SLOW_SERVICE, objective_text
 from sim.verify.checks.load.bottleneck import Bottleneck, LimitingResource, bottleneck_in, bottleneck_of
 from sim.verify.checks.load.stages import highest_held, is_behind, meets, overloads, rounded
-from sim.verify.checks.subjects import Subjects, container_named, last_error_line, not_checked
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.subjects import Subjects, container_named, last_error_line
 from sim.verify.events.application_load import AfterLoad, BatchErrors, Climb, ContainerRestart, Stage, WriteCount
 from sim.verify.events.symptoms import OOM_KILLED
 
 NOT_SURVIVED = Rule(
-    "overload-not-survived",
+    rule_names.NOT_SURVIVED,
     Step.FAST,
     Severity.ERROR,
     "An application does not survive a burst of requests",

@@ -19,7 +19,7 @@ from sim.servers.discovered.capacity import ConnectionLimit
 from sim.servers.discovered.container import text_of
 from sim.servers.discovered.tuning import with_all_flags
 from sim.support.object_id import ObjectId
-from sim.verify.checks.subjects import not_checked
+from sim.verify.checks.outcome import not_checked
 
 POOLS_EXCEED_LIMIT = Rule(
     "pools-exceed-connections",

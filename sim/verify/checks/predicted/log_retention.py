@@ -13,7 +13,7 @@ from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.discovered.capacity import DAY_S, KeptLog, size_text
 from sim.servers.discovered.tuning import with_all_flags
 from sim.support.wording import counted
-from sim.verify.checks.subjects import not_checked
+from sim.verify.checks.outcome import not_checked
 
 LOG_FILLS_VOLUME = Rule(
     "log-fills-volume",

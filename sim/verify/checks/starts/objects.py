@@ -10,12 +10,14 @@ from sim.manifests.discover.model import Workload
 from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.discovered.container import FieldPath
+from sim.verify.checks import rule_names
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.starts.workloads import NOT_STARTED
-from sim.verify.checks.subjects import Subjects, log_lines, not_checked
+from sim.verify.checks.subjects import Subjects, log_lines
 from sim.verify.events.start import ApplyRejected, ImageUnavailable, NotOperated
 
 NOT_APPLIED = Rule(
-    "not-applied",
+    rule_names.NOT_APPLIED,
     Step.STARTS,
     Severity.ERROR,
     "An object could not be applied",
@@ -25,7 +27,7 @@ NOT_APPLIED = Rule(
     fix="Correct the field in the quoted error; `kubectl apply --dry-run=server` reproduces it.",
 )
 NO_IMAGE = Rule(
-    "image-missing",
+    rule_names.NO_IMAGE,
     Step.STARTS,
     Severity.ERROR,
     "An image does not exist in its registry",

@@ -11,16 +11,17 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.discovered.container import FieldPath
 from sim.support.wording import counted, listed
+from sim.verify.checks import rule_names
 from sim.verify.checks.contention import shortage_behind
 from sim.verify.checks.doubts.failure import Failure
 from sim.verify.checks.doubts.on_own_cluster import Doubts, failed_on_guesses
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.subjects import (
     ONLY_A_STAND_IN,
     Subjects,
     container_named,
     end_of_log,
     log_lines,
-    not_checked,
     not_ready_evidence,
     not_ready_facts,
 )
@@ -28,7 +29,7 @@ from sim.verify.events.common import NotReady
 from sim.verify.events.start import Crash, Start
 
 NOT_STARTED = Rule(
-    "does-not-start",
+    rule_names.NOT_STARTED,
     Step.STARTS,
     Severity.ERROR,
     "A workload does not start",

@@ -16,8 +16,10 @@ from sim.manifests.discover.scaling import volume_obstacle
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.verdict import Fidelity
+from sim.verify.checks import rule_names
 from sim.verify.checks.contention import shortage_in
-from sim.verify.checks.subjects import Subjects, not_checked
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.drill_runs import DrillRun
 from sim.verify.events.clients import AvailabilitySample
 from sim.verify.events.drill_names import ROLLOUT
@@ -27,7 +29,7 @@ from sim.verify.events.pods import LivenessKill
 from sim.verify.events.servers import LedgerOpened, Primary, Settings
 
 SINGLE_POINT = Rule(
-    "single-point-of-failure",
+    rule_names.SINGLE_POINT,
     Step.SURVIVES,
     Severity.WARNING,
     "Single points of failure",

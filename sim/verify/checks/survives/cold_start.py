@@ -12,9 +12,10 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity, measured
 from sim.support.wording import counted
 from sim.verify.checks.contention import doubt_of, shortage_in
-from sim.verify.checks.doubts.failure import NETWORK_ERROR
+from sim.verify.checks.log_excerpts import NETWORK_ERROR
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted.start_order import DEADLOCK, GIVES_UP
-from sim.verify.checks.subjects import Subjects, log_lines, not_checked, not_ready_evidence
+from sim.verify.checks.subjects import Subjects, log_lines, not_ready_evidence
 from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
 from sim.verify.checks.survives.recovery import judge_not_recovered
 from sim.verify.events.common import NotReady

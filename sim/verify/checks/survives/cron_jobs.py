@@ -14,10 +14,11 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import listed, some
 from sim.verdict import Status
-from sim.verify.checks.doubts.failure import FROM_A_SERVER, NETWORK_ERROR, NO_FILE, NO_SCHEMA, Failure
-from sim.verify.checks.log_excerpts import error_lines
+from sim.verify.checks.doubts.failure import FROM_A_SERVER, NO_FILE, NO_SCHEMA, Failure
+from sim.verify.checks.log_excerpts import NETWORK_ERROR, error_lines
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.starts.workloads import NOT_STARTED, judge_workloads
-from sim.verify.checks.subjects import Subjects, log_lines, not_checked
+from sim.verify.checks.subjects import Subjects, log_lines
 from sim.verify.events.common import NotReady
 from sim.verify.events.cron_jobs import ContentsCompared, CronJobRun, CronJobSkipped, WritesReadBack
 from sim.verify.events.start import Start

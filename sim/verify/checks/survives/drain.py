@@ -9,7 +9,8 @@ from sim.manifests.audit.rules import budgets
 from sim.manifests.audit.scaling_advice import ALLOW_ONE_EVICTION
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
-from sim.verify.checks.subjects import Subjects, not_checked
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.drill_runs import DrillRun
 from sim.verify.events.drill_names import DRAINED
 from sim.verify.events.drills import DrillSubject, Injection, Spared

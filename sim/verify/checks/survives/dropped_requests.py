@@ -15,8 +15,9 @@ from sim.result import Details, Result, Rule, Severity, Step, measured
 from sim.support.wording import counted
 from sim.verdict import Status
 from sim.verify.checks.contention import shortage_in, undecided_by
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted.readiness import EARLY_TRAFFIC
-from sim.verify.checks.subjects import Subjects, not_checked
+from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.replacements import PodReplacement, replacement_in
 from sim.verify.checks.survives.requests import failures_in_words, how_it_failed
 from sim.verify.checks.survives.turns import all_needs, turns_in

@@ -12,7 +12,8 @@ from sim.manifests.audit.storage_advice import persistence_fix
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity, Step
 from sim.verify.checks.left_out import left_out_rule
-from sim.verify.checks.subjects import Subjects, container_named, not_checked
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.subjects import Subjects, container_named
 from sim.verify.checks.survives.data.durability import WRITES_LOST, cache_fix, storage_facts
 from sim.verify.events.drill_facts import DrillFacts, Loss, Reason
 from sim.verify.events.drills import Spared

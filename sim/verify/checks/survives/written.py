@@ -11,7 +11,8 @@ from sim.verify.checks.survives.drill_runs import by_workload
 from sim.verify.checks.survives.journeys.accounting import balances_of, hit_before
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import JobState, TurnEnd
-from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite, journey_name
+from sim.verify.events.journey_names import journey_name
+from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite
 
 
 def writes_by_entry(observations: Sequence[Observation]) -> dict[str, list[JourneyWrites]]:

@@ -14,14 +14,16 @@ from sim.servers.discovered.container import FieldPath
 from sim.support.wording import counted, some
 from sim.verdict import Status
 from sim.verify.checks.log_excerpts import error_lines
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.starts.running import Running
-from sim.verify.checks.subjects import container_named, end_of_log, last_error_line, log_lines, not_checked
+from sim.verify.checks.subjects import container_named, end_of_log, last_error_line, log_lines
 from sim.verify.checks.survives.copies import by_copy
 from sim.verify.checks.symptoms.attribution import Attribution, ExplainingResults, Explanation
 from sim.verify.checks.symptoms.requests import failed_requests
 from sim.verify.checks.symptoms.rules import CRASHES, EXPLAINED, POD_FAILS, PROBE_FAILS, REQUESTS_FAIL, WARNING_PERSISTS
 from sim.verify.events.drills import TurnEnd
-from sim.verify.events.event import FIRST_COPY, copy_of
+from sim.verify.events.event import copy_of
+from sim.verify.events.operations import FIRST_COPY
 from sim.verify.events.symptoms import OOM_KILLED, QUIET_DURATION_S, Symptom, SymptomKind, WatchEnded
 
 _RULES = {

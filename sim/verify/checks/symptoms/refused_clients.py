@@ -9,6 +9,7 @@ from sim.facts import Facts
 from sim.history import Observation
 from sim.result import Result, Rule, Severity, Step
 from sim.verdict import Status
+from sim.verify.checks.rule_names import CLIENT_ERRORS
 from sim.verify.checks.subjects import Subjects
 from sim.verify.events.connections import ClientRefused
 
@@ -23,8 +24,6 @@ NOT_SET_UP = Rule(
     "scripts only once, on an empty volume.",
     fix="Give the server and its clients the same user and database, and the password from the same Secret.",
 )
-EXPLAINED = ("does-not-start", "container-crashes", "requests-fail", "url-fails", "route-fails", "journey-fails")
-"""The rules of the client's errors."""
 _CREATE_SCHEMA = "Create it in an init script or a migration Job, or correct its name at the server or the client."
 
 
@@ -33,7 +32,7 @@ def judge_refused_clients(
 ) -> Iterator[Result]:
     """Only explains the ``known`` errors, so it never changes a verdict."""
     errors = (result for result in known if result.status is Status.FAIL and result.severity.is_error)
-    failing = {error.subject for error in errors if error.rule.name in EXPLAINED}
+    failing = {error.subject for error in errors if error.rule.name in CLIENT_ERRORS}
     by_server: dict[str, list[ClientRefused]] = defaultdict(list)
     for refusal in ClientRefused.all_in(observations):
         if refusal.client in failing and refusal.target in subjects.servers:

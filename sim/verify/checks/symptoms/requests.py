@@ -10,7 +10,8 @@ from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.verify.checks.survives.requests import how_it_failed
 from sim.verify.events.clients import ServiceRequest
-from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite, journey_name
+from sim.verify.events.journey_names import journey_name
+from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite
 from sim.verify.events.servers import Write
 from sim.verify.events.symptoms import LastLog, Symptom, SymptomKind
 

@@ -11,8 +11,9 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity
 from sim.support.contention import Contention
 from sim.verify.checks.contention import shortage_in
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.starts.running import Running
-from sim.verify.checks.subjects import end_of_log, last_error_line, not_checked
+from sim.verify.checks.subjects import end_of_log, last_error_line
 from sim.verify.checks.survives.requests import how_it_failed
 from sim.verify.checks.symptoms.rules import NOT_SERVED, PODS_DIFFER, REQUESTS_FAIL, ROUTE_FAILS, URL_FAILS
 from sim.verify.events.common import RATE_LIMITS, TURNED_AWAY

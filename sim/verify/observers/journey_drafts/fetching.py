@@ -22,7 +22,7 @@ from sim.verify.observers.http.http_requests import reachable_routes
 from sim.verify.observers.http.request_paths import ServicePath
 from sim.verify.observers.journey_drafts.site import CrawledSite
 from sim.verify.options import LiveOptions
-from sim.verify.report.journey_drafts import DRAFTS_FILE
+from sim.verify.report.model import DRAFTS_FILE
 
 _TOTAL_TIMEOUT_S = 5.0
 _REQUEST_TIMEOUT_S = 2.0

@@ -22,7 +22,8 @@ from sim.support.waiting import poll
 from sim.support.wording import counted, listed
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events.journeys import Idleness, JourneyCounted, JourneyTried, journey_target
+from sim.verify.events.journey_names import journey_target
+from sim.verify.events.journeys import Idleness, JourneyCounted, JourneyTried
 from sim.verify.observers.http.dead_ends import dead_end_of
 from sim.verify.observers.journeys.backlog import BacklogBuilder
 from sim.verify.observers.journeys.browser import Browser

@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 
 from sim.clock import Clock
 from sim.cluster import streams
-from sim.cluster.drilled import Activity
+from sim.cluster.capabilities import Activity
 from sim.cluster.probing.http_pool import HttpPool
 from sim.cluster.probing.http_sender import HttpRequest, HttpResponse, HttpSender
 from sim.errors import BadInput, RigError, SimError

@@ -11,7 +11,8 @@ from dataclasses import dataclass, field
 from sim.history import Outcome
 from sim.servers.discovered.usage import ID_DIGITS
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events.journeys import JourneyWrite, journey_target
+from sim.verify.events.journey_names import journey_target
+from sim.verify.events.journeys import JourneyWrite
 from sim.verify.observers.journeys.session import JourneySession
 from sim.verify.observers.servers.own_names import as_letters
 

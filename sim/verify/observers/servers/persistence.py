@@ -8,7 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from functools import partial
 
-from sim.cluster.drilled import Activity, Work
+from sim.cluster.capabilities import Activity
+from sim.cluster.drilled import Work
 from sim.cluster.inspection.pod_status import has_ended, is_ending
 from sim.cluster.probing.file_systems import FileSystem, read_file_system
 from sim.cluster.resources import Object, name_of, uid_of

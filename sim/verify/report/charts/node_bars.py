@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from markupsafe import Markup
 
 from sim.report.charts.svg import box, element
-from sim.verify.report.pictures.target import NodeRow
+from sim.verify.report.pictures.nodes import NodeRow
 
 _WIDTH, _HEIGHT = 1000.0, 30.0
 _BAR_HEIGHT = 12.0

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 from dataclasses import asdict
 from pathlib import Path
@@ -13,7 +14,7 @@ from sim import __version__
 from sim.errors import BadInput
 from sim.nesting import parse_stored_json
 from sim.report.groups import Alike
-from sim.result import Result, Step, StepRun
+from sim.result import Place, Result, Rule, Step, StepRun
 from sim.verdict import Status
 from sim.verify.earlier_releases import with_facts, with_reasons
 from sim.verify.report.causes import Cause, cause_keys, causes_by_key, causes_of, summary_of
@@ -136,12 +137,14 @@ def _results_with_causes(report: Report) -> list[dict[str, Any]]:
 
 
 def _result(result: Result) -> dict[str, Any]:
-    fields = with_stored_keys(asdict(result))
+    # Not asdict(result), which would copy the long texts of the rule and all the facts, for each result.
+    values = {field.name: getattr(result, field.name) for field in dataclasses.fields(result)}
+    fields = with_stored_keys(values)
     fields["facts"] = result.facts.as_dict()
     fields["beyond_fidelity"] = result.not_checked is not None
-    rule = fields.pop("rule")
-    place = fields.pop("place")
-    return {"rule": rule["name"], "step": rule["step"], "title": rule["title"], **place, **fields}
+    rule: Rule = fields.pop("rule")
+    place: Place = fields.pop("place")
+    return {"rule": rule.name, "step": rule.step, "title": rule.title, "file": place.file, "line": place.line, **fields}
 
 
 def stored_steps(file: Path) -> list[StepRun]:

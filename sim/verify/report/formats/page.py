@@ -11,7 +11,7 @@ from sim.report.explanation import docs_command
 from sim.report.groups import ResultGroup, grouped
 from sim.report.labels import LABELS, SYMBOLS
 from sim.report.page import Pages
-from sim.result import Severity, Step
+from sim.result import Severity, Step, has_live_step
 from sim.verdict import Status
 from sim.verify.report.causes import Cause, advice_of, causes_of, expected_causes, summary_of
 from sim.verify.report.charts.node_bars import node_bars
@@ -29,7 +29,7 @@ _PAGES = Pages(Path(__file__).with_name("templates"), "verify.css")
 
 def render_page(report: Report) -> str:
     causes = causes_of(report)
-    figures = Figures(report)
+    figures = _figures_of(report)
     passed = [result for result in report.results if result.status is Status.PASS]
 
     def fixes_of(cause: Cause) -> list[Fix]:
@@ -72,6 +72,14 @@ def render_page(report: Report) -> str:
         patch_file=PATCH_FILE,
         version=__version__,
     )
+
+
+def _figures_of(report: Report) -> Figures:
+    if not report.measured and not has_live_step(run.step for run in report.steps):
+        return Figures(report)
+    from sim.verify.report.measured_figures import MeasuredFigures  # noqa: PLC0415 - only a live step needs it
+
+    return MeasuredFigures(report)
 
 
 def _is_folded(cause: Cause) -> bool:

@@ -17,11 +17,9 @@ from sim.report.printable import printable
 from sim.result import Result, Step
 from sim.support.wording import counted, some
 from sim.verdict import Status
+from sim.verify.checks import rule_names
 from sim.verify.checks.acceptance import accepted_as
-from sim.verify.checks.load.growth import GROWS
-from sim.verify.checks.load.overload import NOT_SURVIVED
 from sim.verify.checks.outcome import Application
-from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.report.causes import Cause, advice_of
 from sim.verify.report.fixes import Fix
 from sim.verify.report.formats.causes_text import CausesText
@@ -55,7 +53,7 @@ class TerminalSection(CausesText):
         if detail >= Detail.PLACE and cause.where:
             self.place(cause.where)
         self.explain(cause.rule, beside_place=True, only_if_free=not is_first)
-        title_says_it = cause.needs_its_quotes and cause.rule == NOT_STARTED.name
+        title_says_it = cause.needs_its_quotes and cause.rule == rule_names.NOT_STARTED
         if detail >= (Detail.EVIDENCE if title_says_it else Detail.FIX):
             self.worst_consequence(cause)
         if detail >= Detail.EVIDENCE and (with_evidence or cause.needs_its_quotes):
@@ -135,12 +133,16 @@ class TerminalSection(CausesText):
         shown = [result for result in passed if result.numbers.get("recovery_s", 0) >= _SLOW_RECOVERY_S]
         # The account of symptoms has no subject, and belongs to step 6 if that is the only live step.
         of_step_6 = (result for result in passed if result.rule.step is Step.FAST and result.subject)
-        shown += [result for result in of_step_6 if result.rule != GROWS]
+        shown += [result for result in of_step_6 if result.rule.name != rule_names.GROWS]
         self.listing("Measured", [_measurement_line(result) for result in shown])
 
     def capacities(self, report: Report) -> None:
         """Adds the rate that each journey and Service has held."""
-        held = (result for result in report.results if result.rule == NOT_SURVIVED and result.status is Status.PASS)
+        held = (
+            result
+            for result in report.results
+            if result.rule.name == rule_names.NOT_SURVIVED and result.status is Status.PASS
+        )
         self.listing("Measured", list(map(_measurement_line, held)))
 
     def steps_in_one_line(self, report: Report) -> None:

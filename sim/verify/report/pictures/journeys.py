@@ -6,7 +6,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from sim.history import Observation
-from sim.verify.events.journeys import DataPlace, JourneyTried, journey_name
+from sim.verify.events.journey_names import journey_name
+from sim.verify.events.journeys import DataPlace, JourneyTried
 
 
 @dataclass(frozen=True, slots=True)

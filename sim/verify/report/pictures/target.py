@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from sim.manifests.read.values import amount
@@ -13,36 +12,9 @@ from sim.manifests.target.stripping import Object
 from sim.support.object_id import ObjectId
 from sim.support.plain import at
 from sim.support.wording import counted
+from sim.verify.report.pictures.nodes import NodeRow, PodRow, TargetPicture
 
 _MOST_NODES = 60
-
-
-@dataclass(frozen=True, slots=True)
-class PodRow:
-    workload: str
-    is_own: bool
-    cpu_cores: float
-    memory_bytes: float
-
-
-@dataclass(frozen=True, slots=True)
-class NodeRow:
-    name: str
-    zone: str
-    cpu_cores: float
-    memory_bytes: float
-    pods: tuple[PodRow, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class TargetPicture:
-    """``nodes``: those with most of the deployment's pods. ``added_nodes``: a sentence on the node autoscaler."""
-
-    description: str
-    nodes: tuple[NodeRow, ...]
-    more_nodes: int
-    pending: tuple[str, ...]
-    added_nodes: str
 
 
 def description_of(target: Target, now: datetime) -> str:

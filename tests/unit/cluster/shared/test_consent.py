@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.cluster.drilled import Activity
+from sim.cluster.capabilities import Activity
 from sim.cluster.permissions import Disruption
 from sim.cluster.resources import NAMESPACES, NODES
 from sim.cluster.shared.consent import ALLOWED, LABEL, NEVER, ask_consent

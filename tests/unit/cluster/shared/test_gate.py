@@ -18,7 +18,8 @@ import pytest
 import sim
 from sim.cluster import streams
 from sim.cluster.api import KubernetesApi
-from sim.cluster.drilled import CORDONED, Activity, Undo, apply_undo, cordon_of
+from sim.cluster.capabilities import Activity
+from sim.cluster.drilled import CORDONED, Undo, apply_undo, cordon_of
 from sim.cluster.probing.in_pod import guard
 from sim.cluster.probing.own_pods import named
 from sim.cluster.resources import CLAIMS, DEPLOYMENTS, LEASES, NETWORK_POLICIES, NODES, PODS, SECRETS

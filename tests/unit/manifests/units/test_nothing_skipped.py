@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from sim.manifests.read.charts import ChartOptions
+from sim.manifests.read.chart_options import ChartOptions
 from sim.manifests.units import following
 from sim.manifests.units.finding import find_units
 from sim.manifests.units.named import Named

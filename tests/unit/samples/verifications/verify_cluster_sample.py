@@ -10,7 +10,8 @@ from typing import Any
 
 from sim.cluster.api import ApiResponse
 from sim.cluster.cache import Store
-from sim.cluster.drilled import ON_EXISTING_WORKLOADS, ON_OWN_CLUSTER, Capabilities, Provided
+from sim.cluster.capabilities import ON_EXISTING_WORKLOADS, ON_OWN_CLUSTER, Capabilities
+from sim.cluster.drilled import Provided
 from sim.cluster.resources import PODS, Resource
 from sim.cluster.shared.consent import Consent
 from sim.history import History

@@ -13,7 +13,7 @@ from sim.verify.checks.judge import VerifyEvidence, judge_step
 from sim.verify.events import operations as ops
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import workload_rows
-from sim.verify.saved.folder import Saved
+from sim.verify.saved.model import Saved
 from tests.unit.samples.verifications.verify_live_sample import (
     Object,
     deployment,

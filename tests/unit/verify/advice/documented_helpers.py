@@ -13,7 +13,7 @@ from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.policies.manifests import read_policy
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.support.object_id import ObjectId
-from sim.verify.sources import read_rendered
+from sim.verify.scratch import read_rendered
 
 Objects = dict[ObjectId, Any]
 Change = Callable[[Objects], object]

@@ -11,10 +11,10 @@ from sim.facts import NO_FACTS, Facts, Problem
 from sim.not_checked import NotChecked
 from sim.result import Origin, Result, Rule, Severity, Step
 from sim.verdict import Fidelity
-from sim.verify.checks.against import Changes, compare_results
+from sim.verify.checks.against import compare_results
 from sim.verify.checks.isolated.connections import OPEN_SERVER
 from sim.verify.checks.left_out import left_out
-from sim.verify.checks.outcome import no_evidence
+from sim.verify.checks.outcome import Changes, no_evidence
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.checks.survives.data.durability import WRITES_LOST

@@ -18,7 +18,7 @@ from sim.verdict import Status
 from sim.verify.checks.against import compare_results
 from sim.verify.checks.documented.differences import differences
 from sim.verify.checks.documented.rules import Sides
-from sim.verify.sources import read_rendered
+from sim.verify.scratch import read_rendered
 
 Objects = dict[ObjectId, Any]
 Compare = Callable[..., list[Result]]

@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from sim.manifests.read.charts import ChartOptions, read_chart
+from sim.manifests.read.chart_options import ChartOptions
+from sim.manifests.read.charts import read_chart
 from sim.manifests.read.paths import read_paths
 from sim.verify.checks.accepted.renderings import rendering_results
 

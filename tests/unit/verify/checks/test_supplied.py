@@ -12,15 +12,15 @@ from sim.result import Origin, Step
 from sim.verdict import Status
 from sim.verify.checks.coverage import coverage_of
 from sim.verify.checks.judge import VerifyEvidence, judge_step
-from sim.verify.checks.outcome import step_status
-from sim.verify.checks.subjects import not_checked
+from sim.verify.checks.outcome import not_checked, step_status
 from sim.verify.checks.supplied import about_applications
 from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.survives.journeys.rules import LOSES_WRITES
 from sim.verify.checks.survives.recovery import NO_RETURN
 from sim.verify.events import operations as ops
-from sim.verify.report.supplied import SuppliedRow, settling_lines, supplied_sentence, with_users
+from sim.verify.report.supplied import SuppliedRow, supplied_sentence
+from sim.verify.report.supplied_evidence import settling_lines, with_users
 from tests.unit.samples.verifications.verify_live_sample import (
     deployment,
     env,

@@ -12,13 +12,13 @@ from sim.errors import Refused
 from sim.history import Observation
 from sim.manifests.discover.volumes import node_bound_volume
 from sim.manifests.pods import Pods
-from sim.result import Result, Step
+from sim.result import LIVE_STEPS, Result, Step
 from sim.verdict import Status
 from sim.verify.checks.against import compare_results
 from sim.verify.checks.coverage import coverage_of
 from sim.verify.checks.isolated.connections import judge_isolated
 from sim.verify.checks.isolated.host_names import judge_needs
-from sim.verify.checks.judge import LIVE_STEPS, VerifyEvidence, judge_step
+from sim.verify.checks.judge import VerifyEvidence, judge_step
 from sim.verify.checks.outcome import overall_status
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.checks.survives.workloads import judge_survives

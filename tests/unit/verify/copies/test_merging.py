@@ -16,8 +16,9 @@ from sim.verify.checks.survives.attempts import is_a_drill
 from sim.verify.events import operations as ops
 from sim.verify.report.model import Shards
 from sim.verify.report.write import write_report
-from sim.verify.saved.folder import judge_folder, read_folder, save
+from sim.verify.saved.folder import judge_folder, read_folder
 from sim.verify.saved.merging import merge_folders
+from sim.verify.saved.writing import save
 from tests.recordings.archive import RECORDINGS, read_archive
 
 

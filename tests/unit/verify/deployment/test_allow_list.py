@@ -17,7 +17,7 @@ from sim.manifests.read.paths import read_paths
 from sim.servers.rabbitmq.cluster_operator import LEGACY_PROBE
 from sim.verify.deployment.allow_list import KINDS
 from sim.verify.deployment.confinement import namespaces_for, with_applied_labels
-from sim.verify.sources import read_rendered
+from sim.verify.scratch import read_rendered
 from tests.unit.samples.confined import RUN, applied, confined, confined_inventory, rabbitmq_cluster
 from tests.unit.samples.verifications.verify_live_sample import Object, deployment, inventory_of, known, made
 

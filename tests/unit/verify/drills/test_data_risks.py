@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from sim.cluster.drilled import Activity
+from sim.cluster.capabilities import Activity
 from sim.cluster.probing.file_systems import FileSystem
 from sim.cluster.shared.cluster import Authorization
 from sim.cluster.shared.limits import RunLimits

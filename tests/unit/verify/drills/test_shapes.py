@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from sim.cluster.drilled import Activity, Provided
+from sim.cluster.capabilities import Activity
+from sim.cluster.drilled import Provided
 from sim.cluster.resources import NODES, PODS
 from sim.manifests.discover.connections.dependencies import awaited_servers
 from sim.verify.deployment.adaptations import Supply, adapt

@@ -24,8 +24,9 @@ from sim.verify.incremental.digests import KEY_VARIABLE
 from sim.verify.report.model import Report
 from sim.verify.report.summary import verdict_sentence
 from sim.verify.saved.carried import Carried
-from sim.verify.saved.folder import Saved, judge_folder
+from sim.verify.saved.folder import judge_folder
 from sim.verify.saved.inventory import Places, reduced
+from sim.verify.saved.model import Saved
 from sim.verify.steps import table as steps
 from tests.unit.samples.verifications.verify_live_sample import Object, deployment, subject
 from tests.unit.verify.checks.survives.survives_helpers import DATABASE, WEB, drill, with_ledger

@@ -19,7 +19,7 @@ from sim.verify.checks.against import compare_results
 from sim.verify.checks.documented import rules as documented
 from sim.verify.checks.isolated import connections as isolated
 from sim.verify.checks.isolated.host_names import UNREACHABLE
-from sim.verify.checks.repeats import Repeat
+from sim.verify.checks.outcome import Repeat
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import INTERRUPTED, SINGLE_POINT
 from sim.verify.checks.survives.data.durability import WRITES_LOST

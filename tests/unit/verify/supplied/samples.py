@@ -6,7 +6,7 @@ from pathlib import Path
 
 import yaml
 
-from sim.manifests.read.charts import ChartOptions
+from sim.manifests.read.chart_options import ChartOptions
 from sim.manifests.units.finding import Unit, find_units
 from sim.support.settings.project import find_project
 from sim.verify.supplied.model import Supplies

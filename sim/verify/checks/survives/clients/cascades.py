@@ -10,7 +10,8 @@ from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import counted, listed
-from sim.verify.checks.subjects import Subjects, not_checked
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.clients.liveness import judge_liveness
 from sim.verify.checks.survives.requests import failed, failures_in_words
 from sim.verify.checks.survives.turns import Turn, turns_in

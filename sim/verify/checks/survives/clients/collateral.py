@@ -13,7 +13,8 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import listed
 from sim.verify.checks.contention import shortage_in
-from sim.verify.checks.subjects import Subjects, not_checked
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.requests import failed, fails_mostly, failures_in_words
 from sim.verify.checks.survives.turns import Turn, turns_in
 from sim.verify.events.clients import RouteName, ServiceRequest, TriedAlone

@@ -9,7 +9,8 @@ from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Severity
-from sim.verify.checks.subjects import Subjects, last_error_line, not_checked
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.subjects import Subjects, last_error_line
 from sim.verify.checks.survives.clients.reconnects import NO_RECONNECT
 from sim.verify.events.connections import ConnectionCut
 

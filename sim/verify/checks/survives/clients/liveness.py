@@ -11,8 +11,9 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Severity, measured
 from sim.support.wording import counted
 from sim.verify.checks.contention import shortage_in, undecided_by
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted.liveness import CASCADE
-from sim.verify.checks.subjects import Subjects, container_named, not_checked
+from sim.verify.checks.subjects import Subjects, container_named
 from sim.verify.checks.survives.turns import Turn
 from sim.verify.events.drill_names import HANG
 from sim.verify.events.drills import Held

@@ -14,7 +14,8 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import counted, listed
 from sim.verify.checks.contention import shortage_in, undecided_by
-from sim.verify.checks.subjects import Subjects, container_named, not_checked
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.subjects import Subjects, container_named
 from sim.verify.checks.survives.requests import how_it_failed
 from sim.verify.checks.survives.turns import Turn, turns_in
 from sim.verify.events.clients import CutOffPath, ReadinessTried

@@ -16,9 +16,9 @@ from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.discovered.usage_access import Waits
 from sim.support.wording import counted, listed
 from sim.verify.checks.contention import shortage_in, undecided_by
-from sim.verify.checks.doubts.failure import NETWORK_ERROR
-from sim.verify.checks.log_excerpts import misses_data
-from sim.verify.checks.subjects import Subjects, end_of_log, log_lines, not_checked
+from sim.verify.checks.log_excerpts import NETWORK_ERROR, misses_data
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.subjects import Subjects, end_of_log, log_lines
 from sim.verify.checks.survives.requests import failed, how_it_failed
 from sim.verify.checks.survives.turns import Turn, all_needs, turns_in
 from sim.verify.events.clients import Absence, Stuck, WorksAgain

@@ -21,7 +21,8 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.discovered.container import FieldPath
 from sim.verify.checks.contention import doubt_of
-from sim.verify.checks.subjects import ONLY_A_STAND_IN, Subjects, log_lines, not_checked
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.subjects import ONLY_A_STAND_IN, Subjects, log_lines
 from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in
 from sim.verify.events.common import NotReady
 from sim.verify.events.drills import DrillSubject

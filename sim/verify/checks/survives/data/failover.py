@@ -9,8 +9,9 @@ from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity, measured
 from sim.verify.checks.contention import shortage_in
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted.failover import NO_FAILOVER
-from sim.verify.checks.subjects import Subjects, fidelity_of, not_checked
+from sim.verify.checks.subjects import Subjects, fidelity_of
 from sim.verify.events.servers import Failover
 
 _RULE = measured(NO_FAILOVER)

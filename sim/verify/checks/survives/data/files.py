@@ -16,10 +16,12 @@ from sim.not_checked import NotChecked
 from sim.result import Result, Rule, Severity, Step
 from sim.servers.discovered.container import FieldPath
 from sim.support.wording import counted, some
-from sim.verify.checks.subjects import Subjects, container_named, not_checked
+from sim.verify.checks.outcome import not_checked
+from sim.verify.checks.subjects import Subjects, container_named
 from sim.verify.events.event import copy_of
 from sim.verify.events.files import DATABASE, DIRECTORY, DataFiles, FilesCompared
-from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite, journey_name
+from sim.verify.events.journey_names import journey_name
+from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite
 
 FILES_LOST = Rule(
     "files-lost",

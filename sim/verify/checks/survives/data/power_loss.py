@@ -13,8 +13,9 @@ from sim.result import Details, Result, Severity, measured
 from sim.servers.discovered.container import parse_image
 from sim.servers.discovered.tuning import Unsynced
 from sim.verdict import Status
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted.flush import UNSAFE_FLUSH, describe_risks, fix_details, named
-from sim.verify.checks.subjects import Subjects, not_checked
+from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.data.durability import entries_of, judge_drill
 from sim.verify.checks.survives.data.server_settings import TunedServer, tuned_servers
 from sim.verify.checks.survives.drill_runs import DrillRun, drills_in

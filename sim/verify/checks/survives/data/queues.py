@@ -12,8 +12,9 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step, measured
 from sim.servers.discovered.clustering import Queue, Queues
 from sim.support.wording import counted
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted.queues import NOT_DURABLE, ON_ONE_NODE
-from sim.verify.checks.subjects import Subjects, fidelity_of, not_checked
+from sim.verify.checks.subjects import Subjects, fidelity_of
 from sim.verify.checks.survives.drill_runs import by_workload, drills_in
 from sim.verify.events.servers import QueueModel, QueuesRead
 

@@ -16,14 +16,16 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity
 from sim.servers.discovered.usage import LocationRole
 from sim.support.wording import listed
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.starts.running import Running
-from sim.verify.checks.subjects import Subjects, end_of_log, last_error_line, not_checked
+from sim.verify.checks.subjects import Subjects, end_of_log, last_error_line
 from sim.verify.checks.survives.journeys.blame import Blame
 from sim.verify.checks.survives.journeys.rules import IN_DRILLS, IN_UPGRADE, JOURNEY_FAILS, NOT_TESTED, RuleSet
 from sim.verify.checks.survives.journeys.turns import CountedTurn, turns_of
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import DrillsPlanned, JobState
-from sim.verify.events.journeys import Idleness, JourneyTried, journey_name
+from sim.verify.events.journey_names import journey_name
+from sim.verify.events.journeys import Idleness, JourneyTried
 
 _NAMED_IDS = 3
 _REDELIVER_SOONER = (

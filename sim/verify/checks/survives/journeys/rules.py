@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from sim.result import Result, Rule, Severity, Step, measured
+from sim.verify.checks import rule_names
 from sim.verify.checks.predicted import upgrade
 
 LOSES_WRITES = Rule(
@@ -53,7 +54,7 @@ JOURNEY_FAILS = Rule(
     fix="Correct the setting or the code behind the quoted answer and log, or the journey's URL in sim.toml.",
 )
 NOT_TESTED = Rule(
-    "journey-not-tested",
+    rule_names.NOT_TESTED,
     Step.SURVIVES,
     Severity.ERROR,
     "A journey was not tested",

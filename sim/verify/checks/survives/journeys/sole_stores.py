@@ -13,7 +13,8 @@ from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.data.durability import WRITES_LOST, predicted_loss
 from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.checks.survives.journeys.rules import LOSES_WRITES
-from sim.verify.events.journeys import JourneyTried, journey_name
+from sim.verify.events.journey_names import journey_name
+from sim.verify.events.journeys import JourneyTried
 
 
 def drilled_through_journeys(drilled: Sequence[Observation], inventory: Inventory) -> set[str]:

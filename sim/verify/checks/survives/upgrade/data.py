@@ -9,8 +9,9 @@ from sim.manifests.discover.model import Server
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity, measured
 from sim.support.wording import some
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted import upgrade as predicted
-from sim.verify.checks.subjects import Subjects, not_checked
+from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.data.durability import entries_of, storage_facts
 from sim.verify.checks.survives.drill_runs import acknowledged_writes
 from sim.verify.events.upgrade import DataRead, KeptData, StartChange

@@ -8,8 +8,9 @@ from sim.facts import Facts
 from sim.not_checked import NotChecked
 from sim.result import Details, Place, Result, Severity
 from sim.support.wording import some
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted import upgrade as predicted
-from sim.verify.checks.subjects import Subjects, not_checked
+from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.data.files import what_is_kept, what_is_lost, where_it_was
 from sim.verify.checks.survives.upgrade.data import LOSES_DATA
 from sim.verify.events.files import DataFiles, FilesUpgraded, MountAfterUpgrade

@@ -11,8 +11,9 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step, measured
 from sim.support.wording import counted
 from sim.verify.checks.contention import doubt_of, shortage_behind
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted import upgrade as predicted
-from sim.verify.checks.subjects import Subjects, not_checked, not_ready_evidence, not_ready_facts
+from sim.verify.checks.subjects import Subjects, not_ready_evidence, not_ready_facts
 from sim.verify.checks.survives.drill_runs import by_workload
 from sim.verify.checks.survives.upgrade.data import judge_data
 from sim.verify.checks.survives.upgrade.files import judge_upgraded_files

@@ -8,8 +8,9 @@ from sim.history import Outcome
 from sim.manifests.discover.model import Server
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity, measured
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted import upgrade as predicted
-from sim.verify.checks.subjects import Subjects, not_checked
+from sim.verify.checks.subjects import Subjects
 from sim.verify.events import operations as ops
 from sim.verify.events.upgrade import LoginAttempt
 

@@ -13,8 +13,9 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import counted
 from sim.verify.checks.contention import shortage_in
+from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted import upgrade as predicted
-from sim.verify.checks.subjects import Subjects, end_of_log, log_lines, not_checked
+from sim.verify.checks.subjects import Subjects, end_of_log, log_lines
 from sim.verify.checks.survives.requests import failures_in_words, how_it_failed, requests_after_good_baseline
 from sim.verify.events.clients import ServiceRequest
 from sim.verify.events.upgrade import Answers, ServiceGap

@@ -8,10 +8,10 @@ from dataclasses import replace
 import pytest
 
 from sim.history import Observation, Outcome
-from sim.result import Step
+from sim.result import LIVE_STEPS, Step
 from sim.verdict import Status
 from sim.verify.checks.coverage import coverage_of
-from sim.verify.checks.judge import LIVE_STEPS, VerifyEvidence, judge_step
+from sim.verify.checks.judge import VerifyEvidence, judge_step
 from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.symptoms.rules import EXPLAINED
 from sim.verify.events import operations as ops

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.cluster.drilled import IN_NEW_NAMESPACES
+from sim.cluster.capabilities import IN_NEW_NAMESPACES
 from sim.servers.discovered.usage import IdSearch, Location, LocationRole, SearchResult
 from sim.verify.observers.storage.files import search_files
 from tests.unit.samples.pod_files_sample import EMPTY_DIR, PVC, Pods, sqlite, web

@@ -14,9 +14,9 @@ from sim.verdict import Fidelity
 from sim.verify.events import operations as ops
 from sim.verify.report.causes import causes_of
 from sim.verify.report.charts.connection_matrix import connection_matrix
-from sim.verify.report.figures import Figures
 from sim.verify.report.fixes import PATCH_FILE, Fix, FixState
 from sim.verify.report.formats.page import render_page
+from sim.verify.report.measured_figures import MeasuredFigures
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.connections import ProbedConnection, connections_in
 from sim.verify.report.pictures.workloads import short_names
@@ -32,7 +32,7 @@ def section(report: Report, name: str) -> str:
 
 
 def strips(report: Report) -> dict[tuple[str, str], str]:
-    drills = Figures(report).drills()
+    drills = MeasuredFigures(report).drills()
     return {(each.name, one.name): ", ".join(text for _, text in one.words) for each in drills for one in each.strips}
 
 
@@ -54,7 +54,7 @@ def test_causes_come_first_each_with_its_own_fixes() -> None:
 
 def test_the_map_tells_measured_single_points_from_those_that_were_not_drilled() -> None:
     stand_in = Replacement(subject(SHOP.programs[0]), "shop/app:1", "sim's", Fidelity.STAND_IN)
-    figures = Figures(replace(WHOLE, replacements=(stand_in,)))
+    figures = MeasuredFigures(replace(WHOLE, replacements=(stand_in,)))
     nodes = {figures.name(each.row.subject): each for each in figures.nodes()}
     marks = {name: nodes[name].marks for name in ("db0", "cache", "api0", "api1", "gateway")}
     assert marks == {
