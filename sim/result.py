@@ -37,7 +37,7 @@ LIVE_STEPS = (Step.STARTS, Step.ISOLATED, Step.SURVIVES, Step.FAST)
 
 def has_live_step(steps: Iterable[Step]) -> bool:
     """Whether one of the steps needs a cluster."""
-    return any(step.number > Step.DOCUMENTED.number for step in steps)
+    return any(step in LIVE_STEPS for step in steps)
 
 
 class Severity(StrEnum):
@@ -75,6 +75,8 @@ class Origin(StrEnum):
 
 @dataclass(frozen=True, slots=True, order=True)
 class Place:
+    """Where something is written. ``line`` is 0 for a whole file."""
+
     file: str
     line: int
 
@@ -106,21 +108,23 @@ class Details(TypedDict, total=False):
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """``title`` says what is wrong when it fails, ``promise`` what holds when it passes, ``fix`` what to change.
-
-    ``finds`` says exactly when it fails, and ``reason`` why that matters in production: ``sim docs RULE`` prints both.
-    A rule without ``can_fail`` only measures, or says that something is not known.
-    """
+    """One thing that sim checks, with the texts that reports and ``sim docs RULE`` print. It creates its results."""
 
     name: str
     step: Step
     severity: Severity
     title: str
+    """What is wrong when it fails."""
     fix: str = ""
+    """What to change, unless a result knows better."""
     promise: str = ""
+    """What holds when it passes."""
     reason: str = ""
+    """Why a failure matters in production."""
     finds: str = ""
+    """Exactly when it fails."""
     can_fail: bool = True
+    """False for a rule that only measures, or says that something is not known."""
 
     def failed(self, subject: object, message: str, *evidence: str, **details: Unpack[Details]) -> Result:
         return self._result(Status.FAIL, subject, message, evidence, {"fix": self.fix, **details})
@@ -140,26 +144,16 @@ class Rule:
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """One rule's outcome for one subject, usually an object.
-
-    ``aspect`` tells apart the results of one rule for one subject, and is the same in every run. ``documented`` and
-    ``found`` are the two sides of a difference from the topology. ``not_checked``: why an UNKNOWN does not count.
-    ``extent`` says how far each part of a failure is from right, where that is exact: it got worse if one of these
-    numbers grew. ``accepted`` is the reason for which users have accepted a failure or an UNKNOWN.
-    ``units``: where a folder has several, those that it is about.
-    ``entry``: the source, workload, journey or objective that it leaves without evidence.
-    ``carried_from``: with ``--since``, the earlier run that has measured it.
-    ``same_as``: the workload of the same shape that was drilled in its subject's place.
-    ``shortage``: what something outside the run took from it, where that has left a time undecided.
-    ``facts``: what it is about. ``message``, ``evidence`` and ``fix`` are for people, and no code parses them.
-    """
+    """One rule's outcome for one subject. ``message``, ``evidence`` and ``fix`` are for people: no code parses them."""
 
     rule: Rule
     status: Status
     subject: str
+    """What was checked, usually an object. Empty for a result about the whole deployment."""
     message: str
     evidence: tuple[str, ...] = ()
     aspect: str = ""
+    """Tells apart the results of one rule for one subject, and is the same in every run."""
     place: Place = NOWHERE
     fix: str = ""
     severity: Severity = Severity.ERROR
@@ -167,16 +161,27 @@ class Result:
     fidelity: Fidelity = Fidelity.DOCUMENTED
     numbers: Mapping[str, float] = field(default_factory=dict)
     not_checked: NotChecked | None = None
+    """Why an UNKNOWN does not count for the verdict."""
     documented: str = ""
+    """For a difference from the topology: what the topology says."""
     found: str = ""
+    """For a difference from the topology: what the manifests say."""
     extent: Mapping[str, float] = field(default_factory=dict)
+    """How far each part of a failure is from right, where that is exact. It got worse if one of these numbers grew."""
     accepted: str = ""
+    """The reason for which the user has accepted a failure or an UNKNOWN."""
     units: tuple[str, ...] = ()
+    """The units that it is about, where a folder has several."""
     carried_from: str = ""
+    """With ``--since``, the earlier run that has measured it."""
     same_as: str = ""
+    """The workload of the same shape that was drilled in place of the subject."""
     shortage: str = ""
+    """The resource that something outside the run took away, where that has left a time undecided."""
     facts: Facts = NO_FACTS
+    """What it is about, in fields that programs can read."""
     entry: str = ""
+    """The source, workload, journey or objective that it leaves without evidence."""
 
     @property
     def key(self) -> tuple[str, str, str]:
@@ -191,11 +196,13 @@ class Result:
     @property
     def was_measured(self) -> bool:
         """Whether it was observed on a cluster, and not inferred from the manifests."""
-        return self.rule.step.number > Step.DOCUMENTED.number and not self.facts.predicted
+        return self.rule.step in LIVE_STEPS and not self.facts.predicted
 
 
 @dataclass(frozen=True, slots=True)
 class StepRun:
+    """The results of one step, and how long it took."""
+
     step: Step
     results: tuple[Result, ...]
     duration_s: float = 0.0
@@ -210,7 +217,7 @@ def all_results(runs: Iterable[StepRun]) -> list[Result]:
 
 
 def measured(predicted: Rule) -> Rule:
-    """A rule of step 1 as a drill answers it. Its result takes the place of the one with the same key."""
+    """Moves a rule of step 1 to step 5, for a drill that measures it. That result replaces the predicted one."""
     return replace(predicted, step=Step.SURVIVES)
 
 

@@ -10,6 +10,8 @@ from sim.not_checked import NotChecked
 
 
 class Status(StrEnum):
+    """UNKNOWN means that the evidence is not enough for either of the others."""
+
     PASS = "PASS"  # noqa: S105 - a verdict
     UNKNOWN = "UNKNOWN"
     FAIL = "FAIL"
@@ -46,21 +48,23 @@ class Subject(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """One verdict. ``evidence`` are sentences that a reader can check; ``numbers`` have their unit in the name.
-
-    ``beyond_fidelity`` marks an UNKNOWN whose only reason is that the server that ran is not the documented one. It is
-    listed separately and does not affect the exit code unless the run is strict. The same applies to a FAIL with a
-    ``contradiction``: it is fully explained by a known contradiction in the documentation (``C5``).
-    ``data_fault`` marks a FAIL for lost, doubled or unreadable data, which nothing excuses.
-    """
+    """What one check of a scenario has concluded."""
 
     status: Status
     reason: str
     evidence: tuple[str, ...] = ()
+    """Sentences that a reader can check."""
     numbers: Mapping[str, float] = field(default_factory=dict)
+    """Each has its unit in its name."""
     beyond_fidelity: bool = False
+    """Marks an UNKNOWN whose only reason is that the server that ran is not the documented one.
+
+    It is listed separately, and affects the exit code only in a strict run.
+    """
     contradiction: str = ""
+    """The contradiction in the documentation (``C5``) that fully explains a FAIL, which then counts only if strict."""
     data_fault: bool = False
+    """Marks a FAIL for lost, duplicated or unreadable data, which nothing excuses."""
 
 
 def passed(reason: str, *evidence: str, numbers: Mapping[str, float] | None = None) -> Verdict:
@@ -90,7 +94,7 @@ class EntryKind(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """One thing that a run was asked about. It is open until something settles it.
+    """One thing that a run was asked to verify. It is open unless it has evidence, is left out, or is accepted.
 
     ``accepted`` is the reason that ``sim-accepted.yaml`` gives for its lack of evidence.
     """

@@ -47,34 +47,56 @@ class Ledger:
 
 
 def outcomes_by_id(attempts: Iterable[Observation]) -> Mapping[str, Outcome]:
-    """Id → the most certain outcome of its attempts; each observation's ``detail`` contains the ``id``."""
+    """Returns the best outcome of each id's attempts. Each observation's ``detail`` contains the ``id``.
+
+    One confirmed attempt means that the message was written, however many others have failed.
+    """
     outcomes: dict[str, Outcome] = {}
     for attempt in attempts:
-        item_id = str(attempt.detail["id"])
-        known = outcomes.get(item_id)
-        if known is None or _RANK[attempt.outcome] > _RANK[known]:
+        item_id = _id_of(attempt)
+        best_so_far = outcomes.get(item_id)
+        if best_so_far is None or _RANK[attempt.outcome] > _RANK[best_so_far]:
             outcomes[item_id] = attempt.outcome
     return outcomes
 
 
+def _id_of(observation: Observation) -> str:
+    return str(observation.detail["id"])
+
+
 def ledger(publishes: Iterable[Observation], consumes: Iterable[Observation]) -> Ledger:
     """Builds the ledger; each observation's ``detail`` contains the message's ``id``."""
-    return balance(outcomes_by_id(publishes), (str(consume.detail["id"]) for consume in consumes))
+    return balance(outcomes_by_id(publishes), map(_id_of, consumes))
 
 
-def balance(outcomes: Mapping[str, Outcome], found: Iterable[str]) -> Ledger:
-    """Compares the attempts with what was found, by id."""
-    found_counts = Counter(found)
-    acknowledged = tuple(message for message, outcome in outcomes.items() if outcome is Outcome.OK)
+def balance(outcomes: Mapping[str, Outcome], consumed_ids: Iterable[str]) -> Ledger:
+    """Compares the outcome of each published id with the ids that were consumed."""
+    times_consumed = Counter(consumed_ids)
+    acknowledged, lost, indeterminate = [], [], []
+    for message_id, outcome in outcomes.items():
+        if outcome is Outcome.OK:
+            acknowledged.append(message_id)
+            if message_id not in times_consumed:
+                lost.append(message_id)
+        elif outcome is Outcome.INDETERMINATE:
+            indeterminate.append(message_id)
+    unexpected, duplicated, recovered = [], [], []
+    for message_id, times in times_consumed.items():
+        if message_id not in outcomes:
+            unexpected.append(message_id)
+        elif outcomes[message_id] is not Outcome.OK:
+            recovered.append(message_id)
+        if times > 1:
+            duplicated.append(message_id)
     return Ledger(
         attempted=tuple(outcomes),
-        acknowledged=acknowledged,
-        consumed=tuple(found_counts),
-        lost=tuple(message for message in acknowledged if message not in found_counts),
-        unexpected=tuple(message for message in found_counts if message not in outcomes),
-        duplicated=tuple(message for message, times in found_counts.items() if times > 1),
-        recovered=tuple(m for m in found_counts if m in outcomes and outcomes[m] is not Outcome.OK),
-        indeterminate=tuple(message for message, outcome in outcomes.items() if outcome is Outcome.INDETERMINATE),
+        acknowledged=tuple(acknowledged),
+        consumed=tuple(times_consumed),
+        lost=tuple(lost),
+        unexpected=tuple(unexpected),
+        duplicated=tuple(duplicated),
+        recovered=tuple(recovered),
+        indeterminate=tuple(indeterminate),
     )
 
 
@@ -85,8 +107,11 @@ def rpo_s(result: Ledger, publishes: Iterable[Observation], fault_s: float) -> f
     3.2.1; this is the observed time from that point to the fault.
     """
     lost = set(result.lost)
-    acknowledged_s = [o.t_s for o in publishes if o.outcome is Outcome.OK and str(o.detail["id"]) in lost]
-    return max(0.0, fault_s - min(acknowledged_s, default=fault_s))
+    oldest_s = fault_s
+    for publish in publishes:
+        if publish.outcome is Outcome.OK and _id_of(publish) in lost:
+            oldest_s = min(oldest_s, publish.t_s)
+    return max(0.0, fault_s - oldest_s)
 
 
 def named(ids: tuple[str, ...], most: int = 10) -> str:

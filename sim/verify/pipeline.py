@@ -13,7 +13,7 @@ from sim.errors import RigError
 from sim.manifests.units.draft import draft_of
 from sim.manifests.units.guesses import Guessed
 from sim.report.redacted_results import redacted_results
-from sim.result import LIVE_STEPS, Result, Step, StepRun, has_live_step, unfinished
+from sim.result import LIVE_STEPS, Result, Step, StepRun, all_results, has_live_step, unfinished
 from sim.support.gated_output import safeguard_folder
 from sim.support.redaction import GATE
 from sim.verdict import Status
@@ -27,6 +27,7 @@ from sim.verify.report.pictures.workloads import workload_rows
 from sim.verify.report.redacted_paths import with_redacted_paths
 from sim.verify.report.repeat_command import RepeatCommand
 from sim.verify.report.rows import server_rows, unit_rows
+from sim.verify.saved.inputs import Inputs
 from sim.verify.saved.model import OldSide, Saved
 from sim.verify.saved.writing import save
 from sim.verify.sharding import describe_shard, steps_of_shard
@@ -79,12 +80,13 @@ class _Outcome:
     interrupted: bool
 
 
-def verify(context: Verification, request: VerifyRequest, tell: Callable[[Report], None] | None) -> Report:
+def verify(context: Verification, request: VerifyRequest, on_report: Callable[[Report], None] | None) -> Report:
     """Runs the steps and returns their report, free of secrets. After Ctrl-C it has what was found until then.
 
-    ``tell`` gets the report so far whenever there may be more in it. It lacks the old side, which is verified last.
+    ``on_report`` gets the report so far whenever there may be more in it. That lacks the old side of ``--against``,
+    which is verified last.
     """
-    prepared = _prepare(context, request, tell)
+    prepared = _prepare(context, request, on_report)
     outcome = _run(prepared)
     report = _conclude(prepared, outcome, saves=request.saves)
     if request.fix and not report.interrupted:
@@ -94,25 +96,27 @@ def verify(context: Verification, request: VerifyRequest, tell: Callable[[Report
     return report
 
 
-def _prepare(context: Verification, request: VerifyRequest, tell: Callable[[Report], None] | None) -> _Prepared:
-    """Narrows the run for ``--since``, reads the old side for ``--against``, and sets the hooks. Raises BadInput."""
+def _prepare(context: Verification, request: VerifyRequest, on_report: Callable[[Report], None] | None) -> _Prepared:
+    """Narrows the run for ``--shard`` and ``--since``, reads the old side, and sets the hooks. Raises BadInput."""
     guessed = {unit.name: Guessed.of(unit) for unit in context.units}
     asked = asked_of(context, has_chosen_units=bool(request.sources.units))
-    saved = Saved(_heading(context, request), (), request.acceptances, _today(), old=None, guessed=guessed, asked=asked)
-    if shard := context.options.shard:
-        shards = describe_shard(context, shard)
-        saved = replace(saved, heading=replace(saved.heading, shards=shards))
-        context = replace(context, steps=steps_of_shard(context.steps, shard))
+    saved = Saved(
+        heading=_heading(context, request),
+        steps=(),
+        acceptances=request.acceptances,
+        today=_today(),
+        old=None,
+        guessed=guessed,
+        asked=asked,
+    )
+    context, saved = _narrowed_to_shard(context, saved)
     tracker = _tracker(context, request)
     if tracker:
-        context = replace(context, hooks=replace(context.hooks, on_images_supplied=tracker.note_images))
-        if narrowed := tracker.narrow():
-            context = narrowed.applied_to(context)
-            context.state.replacements += narrowed.replacements
-            saved = replace(saved, heading=replace(saved.heading, since=narrowed.since), carried=narrowed.carried)
+        context, saved = _narrowed_to_changes(context, saved, tracker)
     hooks = context.hooks
-    if tell:
-        hooks = replace(hooks, on_results=_reporting_hook(replace(saved, asked=None), tell))
+    if on_report:
+        # While the run lasts, what has no evidence yet is not reported as unverified.
+        hooks = replace(hooks, on_results=_reporting_hook(replace(saved, asked=None), on_report))
     comparison = None
     if request.baseline:
         from sim.verify.upgrade.baseline import Comparison  # noqa: PLC0415 - only --against needs it
@@ -121,6 +125,27 @@ def _prepare(context: Verification, request: VerifyRequest, tell: Callable[[Repo
         upgrade = comparison.upgrade
         hooks = replace(hooks, predict_upgrade=upgrade.predictions, after_last_step=upgrade.run_control)
     return _Prepared(replace(context, hooks=hooks), saved, tracker, comparison)
+
+
+def _narrowed_to_shard(context: Verification, saved: Saved) -> tuple[Verification, Saved]:
+    """With ``--shard``, keeps only that shard's steps, and says in the heading which shard it is."""
+    shard = context.options.shard
+    if not shard:
+        return context, saved
+    heading = replace(saved.heading, shards=describe_shard(context, shard))
+    return replace(context, steps=steps_of_shard(context.steps, shard)), replace(saved, heading=heading)
+
+
+def _narrowed_to_changes(context: Verification, saved: Saved, tracker: Tracker) -> tuple[Verification, Saved]:
+    """With ``--since``, keeps only the workloads that have changed, and carries the others' results over."""
+    context = replace(context, hooks=replace(context.hooks, on_images_supplied=tracker.note_images))
+    narrowed = tracker.narrow()
+    if not narrowed:
+        return context, saved
+    context = narrowed.applied_to(context)
+    context.state.replacements += narrowed.replacements
+    heading = replace(saved.heading, since=narrowed.since)
+    return context, replace(saved, heading=heading, carried=narrowed.carried)
 
 
 def _run(prepared: _Prepared) -> _Outcome:
@@ -150,14 +175,14 @@ def _conclude(prepared: _Prepared, outcome: _Outcome, *, saves: bool) -> Report:
     today = _today()
     evidence = context.state.evidence() if context.state.evidence else None
     notes = list(_notes(prepared, outcome, evidence, today))
-    inputs = None
-    why_no_inputs = "that run was divided into shards" if context.options.shard else "that run had no live step"
-    if prepared.tracker and not outcome.interrupted:
-        inputs, why_no_inputs = prepared.tracker.inputs()
+    inputs, why_no_inputs = _inputs(prepared, outcome)
+    stored_runs = outcome.runs
+    if evidence:
+        stored_runs = [_without_derived_results(run) for run in outcome.runs]
     saved = replace(
         prepared.saved,
         heading=_final_heading(prepared, outcome, notes, evidence),
-        steps=tuple(map(_without_derived_results, outcome.runs) if evidence else outcome.runs),
+        steps=tuple(stored_runs),
         asked=without_secrets(prepared.saved.asked or ()),
         today=today,
         old=_old_side(prepared, outcome),
@@ -172,6 +197,15 @@ def _conclude(prepared: _Prepared, outcome: _Outcome, *, saves: bool) -> Report:
             f"the report could not be written to {context.folder} ({error.strerror}).", next_step="free some disk space"
         ) from error
     return with_redacted_paths(saved.report(outcome.runs, evidence))
+
+
+def _inputs(prepared: _Prepared, outcome: _Outcome) -> tuple[Inputs | None, str]:
+    """The inputs with which a later ``--since`` compares its own, or else why there are none."""
+    if prepared.tracker and not outcome.interrupted:
+        return prepared.tracker.inputs()
+    if prepared.context.options.shard:
+        return None, "that run was divided into shards"
+    return None, "that run had no live step"
 
 
 def _heading(context: Verification, request: VerifyRequest) -> Report:
@@ -207,68 +241,83 @@ def _tracker(context: Verification, request: VerifyRequest) -> Tracker | None:
     return Tracker(context, request.sources, request.since)
 
 
-def _reporting_hook(saved: Saved, tell: Callable[[Report], None]) -> Callable[[Step, Iterable[Result]], None]:
-    """The hook that gives ``tell`` a redacted report of all results so far."""
+def _reporting_hook(saved: Saved, on_report: Callable[[Report], None]) -> Callable[[Step, Iterable[Result]], None]:
+    """Returns the hook that gives ``on_report`` a redacted report of all results so far."""
     runs: dict[Step, StepRun] = {}
 
     def on_results(step: Step, results: Iterable[Result]) -> None:
-        so_far = list(results)
+        so_far = list(results)  # producing them may reveal secrets, which must be known before any is redacted
         runs[step] = StepRun(step, tuple(redacted_results(so_far)))
-        tell(saved.report(list(runs.values()), None))
+        on_report(saved.report(list(runs.values()), None))
 
     return on_results
 
 
 def _notes(prepared: _Prepared, outcome: _Outcome, evidence: VerifyEvidence | None, today: date) -> Iterator[str]:
-    """The notes on the manifests, the run, the accepted findings and the old side."""
-    context, saved = prepared.context, prepared.saved
+    """Yields the notes on the manifests, the run, the accepted findings and the old side."""
+    context = prepared.context
     for unit in context.units:
         yield from unit.manifests.notes
     yield from context.supplies.unused.values()
     yield from context.state.notes
-    has_all_drills = not (context.options.drills or context.options.shard or context.options.workloads)
+    yield from _notes_on_acceptances(prepared, outcome, evidence, today)
+    if prepared.comparison and not outcome.interrupted:
+        yield from prepared.comparison.notes()
+
+
+def _notes_on_acceptances(
+    prepared: _Prepared, outcome: _Outcome, evidence: VerifyEvidence | None, today: date
+) -> Iterable[str]:
+    """Says which entries of ``sim-accepted.yaml`` have expired, or match no result."""
+    context, saved = prepared.context, prepared.saved
+    if not saved.acceptances:
+        return ()
+    options = context.options
+    has_all_drills = not (options.drills or options.shard or options.workloads)
     ran_everything = len(context.steps) == len(Step) and not outcome.interrupted and has_all_drills
     runs = saved.joined(outcome.runs, evidence)
     cause_of = cause_keys(replace(saved.heading, steps=tuple(settled(runs))))
-    final_runs, _ = saved.decided(runs, evidence) if saved.acceptances else ((), ())
-    unknown = [result for result in _results(final_runs) if result.status is Status.UNKNOWN]
-    results = [] if context.options.workloads else [*_results(runs), *unknown]  # an entry may be for one of the others
-    yield from notes_on(saved.acceptances, results, today, all_steps=ran_everything, cause_of=cause_of)
-    if prepared.comparison and not outcome.interrupted:
-        yield from prepared.comparison.notes()
+    results = []
+    if not options.workloads:  # with --workload, an entry may be for a workload that was left out
+        final_runs, _ = saved.decided(runs, evidence)
+        unknown = [result for result in all_results(final_runs) if result.status is Status.UNKNOWN]
+        results = [*all_results(runs), *unknown]
+    return notes_on(saved.acceptances, results, today, all_steps=ran_everything, cause_of=cause_of)
 
 
 def _final_heading(
     prepared: _Prepared, outcome: _Outcome, notes: Iterable[str], evidence: VerifyEvidence | None
 ) -> Report:
     """The heading with what the run has added to it, redacted."""
-    heading, inventory, redact = prepared.saved.heading, prepared.context.units[0].inventory, GATE.redact
-    replacements = prepared.context.state.replacements
+    context, heading, redact = prepared.context, prepared.saved.heading, GATE.redact
+    state = context.state
+    written = context.units[0].inventory
+    deployed = state.deployed_inventories[0] if state.deployed_inventories else context.inventory
+    replacements = [replace(replacement, reason=redact(replacement.reason)) for replacement in state.replacements]
     return replace(
         heading,
-        objects=len(inventory.objects),
-        workloads=len(inventory.workloads),
-        workload_rows=workload_rows(
-            next(iter(prepared.context.state.deployed_inventories), prepared.context.inventory)
-        ),
+        objects=len(written.objects),
+        workloads=len(written.workloads),
+        workload_rows=workload_rows(deployed),
         supplied=tuple(replace(row, detail=redact(row.detail)) for row in heading.supplied),
-        servers=server_rows(evidence.inventory if evidence else inventory),
-        replacements=tuple(replace(replacement, reason=redact(replacement.reason)) for replacement in replacements),
+        servers=server_rows(evidence.inventory if evidence else written),
+        replacements=tuple(replacements),
         notes=tuple(map(redact, dict.fromkeys(notes))),
         interrupted=outcome.interrupted,
-        target=prepared.context.state.target,
-        timeline=prepared.context.state.stopwatch.spans() if evidence else (),
+        target=state.target,
+        timeline=state.stopwatch.spans() if evidence else (),
         since=replace(heading.since, why_all=redact(heading.since.why_all)) if heading.since else None,
         command=replace(heading.command, text=redact(heading.command.text), url=redact(heading.command.url)),
     )
 
 
 def _old_side(prepared: _Prepared, outcome: _Outcome) -> OldSide | None:
+    """The redacted results of what ``--against`` names; None without that option, or after Ctrl-C."""
     if prepared.comparison is None or outcome.interrupted:
         return None
     return OldSide(
         name=prepared.comparison.baseline.name,
-        results=tuple(redacted_results(_results(settled(outcome.old_runs)))),
+        results=tuple(redacted_results(all_results(settled(outcome.old_runs)))),
         new_is_whole=all(unit.manifests.is_whole for unit in prepared.context.units),
     )
 
@@ -278,10 +327,6 @@ def _without_derived_results(run: StepRun) -> StepRun:
     if run.step not in LIVE_STEPS:
         return run
     return replace(run, results=tuple(result for result in run.results if result.rule == unfinished(run.step)))
-
-
-def _results(runs: Sequence[StepRun]) -> list[Result]:
-    return [result for run in runs for result in run.results]
 
 
 def _today() -> date:

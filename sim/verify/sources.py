@@ -43,15 +43,16 @@ class Sources:
 
     @property
     def arguments(self) -> tuple[str, ...]:
-        """What stands for them on a command line."""
+        """The command-line arguments that name these sources."""
         if self.named.name:
             return (self.named.name,)
-        return *map(str, self.paths), *("-" if name == STANDARD_INPUT else name for name in self.named.streams)
+        pipes = ["-" if name == STANDARD_INPUT else name for name in self.named.streams]
+        return (*map(str, self.paths), *pipes)
 
     @property
     def folder(self) -> Path:
         """The folder in or above which the project's other files are."""
-        first = self.project_file or next(iter(self.paths), self.base)
+        first = self.project_file or (self.paths[0] if self.paths else self.base)
         return first if first.is_dir() else first.parent
 
     @property
@@ -60,30 +61,39 @@ class Sources:
         return *self.paths, *(release.chart for release in self.named.releases)
 
     def with_arguments(self, arguments: Sequence[str], project: Project) -> Sources:
-        """Returns those that the arguments name, with the same options. Reads the pipes. Raises BadInput.
+        """Returns the sources that the arguments name, with the same options. Reads the pipes. Raises BadInput.
 
         An argument is the name of a deployment, a pipe or a path. Without any, the project's default is meant.
         """
-        if not arguments and not project.deployments:
-            if not project.verify:
-                raise BadInput("Name what you deploy.", next_step="a PATH, or a deployment: sim docs deployments")
-            return replace(self, paths=project.verify, units=self.units or project.units)
-        first, *others = arguments or list(project.deployments)[:1]
-        if first in project.deployments and not others:
-            project.deployments[first].require_files()
-            if self.release != DEFAULT_RELEASE:
-                raise BadInput(f"The deployment {first} names its own releases.", next_step="omit --release")
-            return self._as(project.deployments[first], project)
-        paths = [argument for argument in arguments if not is_pipe(argument)]
-        for path in (path for path in paths if project.deployments and not os.path.lexists(path)):
-            if path in project.deployments:
-                raise BadInput(f"The deployment {path} is complete by itself.", next_step="name nothing beside it")
-            hint = suggest(path, project.deployments)
-            raise BadInput(f"{path}: no such file or folder, and no deployment of {project.file}{hint}")
-        streams = dict(map(read_pipe, dict.fromkeys(filter(is_pipe, arguments))))
+        if not arguments:
+            return self._project_default(project)
+        if len(arguments) == 1 and arguments[0] in project.deployments:
+            return self._checked_deployment(arguments[0], project)
+        pipes = [argument for argument in arguments if is_pipe(argument)]
+        paths = [argument for argument in arguments if argument not in pipes]
+        if project.deployments:
+            _refuse_missing_paths(paths, project)
+        streams = dict(map(read_pipe, dict.fromkeys(pipes)))
         return replace(self, paths=tuple(map(Path, paths)), named=Named(streams=streams), project_file=None)
 
-    def _as(self, deployment: NamedDeployment, project: Project) -> Sources:
+    def _project_default(self, project: Project) -> Sources:
+        """The first deployment of ``sim.toml``, or else its ``verify`` paths. Raises BadInput."""
+        if project.deployments:
+            first_name = next(iter(project.deployments))
+            return self._checked_deployment(first_name, project)
+        if not project.verify:
+            raise BadInput("Name what you deploy.", next_step="a PATH, or a deployment: sim docs deployments")
+        return replace(self, paths=project.verify, units=self.units or project.units)
+
+    def _checked_deployment(self, name: str, project: Project) -> Sources:
+        """The sources of that deployment. Raises BadInput if a file is missing, or an option contradicts it."""
+        deployment = project.deployments[name]
+        deployment.require_files()
+        if self.release != DEFAULT_RELEASE:
+            raise BadInput(f"The deployment {name} names its own releases.", next_step="omit --release")
+        return self._of_deployment(deployment, project)
+
+    def _of_deployment(self, deployment: NamedDeployment, project: Project) -> Sources:
         named = Named(
             name=deployment.name,
             releases=deployment.releases,
@@ -95,27 +105,29 @@ class Sources:
         )
 
     def named_deployments(self) -> dict[str, Sources]:
-        """Returns all deployments of the settings that name this one, with the same options. Raises BadInput."""
-        project = read_project(self.project_file) if self.project_file and self.project_file.is_file() else None
-        return {name: self._as(own, project) for name, own in project.deployments.items()} if project else {}
+        """Returns each deployment of the ``sim.toml`` that has this one, with the same options. Raises BadInput."""
+        if not self.project_file or not self.project_file.is_file():
+            return {}
+        project = read_project(self.project_file)
+        return {name: self._of_deployment(deployment, project) for name, deployment in project.deployments.items()}
 
     def moved(self, new_place: Callable[[Path], Path]) -> Sources:
         """Returns the same sources in a copy of their files, without those that the copy lacks."""
 
-        def existing(paths: Sequence[Path]) -> tuple[Path, ...]:
-            return tuple(filter(Path.exists, map(new_place, paths)))
+        def in_the_copy(paths: Sequence[Path]) -> tuple[Path, ...]:
+            return tuple(path for path in map(new_place, paths) if path.exists())
 
-        releases = tuple(
-            replace(release, chart=chart, values=existing(release.values))
-            for release in self.named.releases
-            for chart in existing([release.chart])
-        )
+        releases = []
+        for release in self.named.releases:
+            chart = new_place(release.chart)
+            if chart.exists():
+                releases.append(replace(release, chart=chart, values=in_the_copy(release.values)))
         return replace(
             self,
-            paths=existing(self.paths),
-            values=existing(self.values),
+            paths=in_the_copy(self.paths),
+            values=in_the_copy(self.values),
             base=new_place(self.base),
-            named=replace(self.named, releases=releases),
+            named=replace(self.named, releases=tuple(releases)),
             project_file=self.project_file and new_place(self.project_file),
         )
 
@@ -133,31 +145,49 @@ class Sources:
         return f"sim verify {shlex.join(words)}"
 
     def read(self) -> list[Unit]:
-        """The chosen units, that for the live steps first.
+        """Reads the chosen units. The first is the one for the live steps.
 
         Raises BadInput for a wrong argument, not for what does not build.
         """
         return chosen(self.all_units(), self.units)
 
     def read_like(self, others: Sequence[Unit]) -> list[Unit]:
-        """The units for a comparison with ``others``: those of the same names first, in the same order."""
+        """Reads the units for a comparison with ``others``: those of the same names first, in the same order."""
         units = self.all_units()
-        own_names = [unit.name for unit in units]
-        names = [unit.name for unit in others if unit.name in own_names]
+        available_names = [unit.name for unit in units]
+        names = [unit.name for unit in others if unit.name in available_names]
         if names and not self.units:
-            names += own_names
+            names += available_names
         return chosen(units, names)
 
     def all_units(self) -> list[Unit]:
-        self._learn_settings()
+        """Reads all units, whichever are chosen."""
+        self._learn_secrets_of_settings()
         charts = ChartOptions(self.values, self.release, lambda: program_path("helm"), self.settings, pull=self.pull)
         return find_units(self.paths, charts, self.namespace or self.named.namespace, self.base, named=self.named)
 
-    def _learn_settings(self) -> None:
-        """They also fill in the placeholders of plain manifests, and the report's commands repeat them."""
+    def _learn_secrets_of_settings(self) -> None:
+        """Registers the secrets among ``--set`` and the deployment's variables for redaction.
+
+        They also fill in the placeholders of plain manifests, and the report's commands repeat them.
+        """
         GATE.learn_names([self.named.name])
         learn_named_values(values_of_setting("--set", setting) for setting in self.settings)
-        variables = [setting.partition("=")[::2] for setting in self.settings]
+        variables = []
+        for setting in self.settings:
+            name, _, value = setting.partition("=")
+            variables.append((name, value))
         for name, value in (*variables, *self.named.variables.items()):
-            if "." not in name:
+            if "." not in name:  # a dotted name is the path of a chart's value
                 GATE.learn(secrets_of_setting(name, value))
+
+
+def _refuse_missing_paths(paths: Sequence[str], project: Project) -> None:
+    """Raises BadInput for a path that does not exist: it may be a deployment's name, misspelt or misplaced."""
+    for path in paths:
+        if os.path.lexists(path):
+            continue
+        if path in project.deployments:
+            raise BadInput(f"The deployment {path} is complete by itself.", next_step="name nothing beside it")
+        hint = suggest(path, project.deployments)
+        raise BadInput(f"{path}: no such file or folder, and no deployment of {project.file}{hint}")

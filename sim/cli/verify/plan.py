@@ -64,6 +64,7 @@ def with_project_defaults(options: VerifyOptions) -> VerifyOptions:
 
 def make_plan(options: VerifyOptions) -> Plan:
     """Checks the options, reads the manifests, and asks which images may be pulled. Raises BadInput."""
+    # First all that needs no manifests, so that a mistake in the options shows at once.
     steps = chosen_steps(options)
     refuse_contradictions(options, steps)
     sources = _sources(options)
@@ -85,13 +86,8 @@ def make_plan(options: VerifyOptions) -> Plan:
     say_units(units, steps)
 
     inventory = units[0].inventory
-    if live.runs_only_cron_jobs and not inventory.scheduled:
-        raise BadInput("These manifests have no CronJob to run.", next_step="omit --drills cronjobs")
-    workloads = chosen_workloads(options, steps, inventory)
-    images = with_repositories(inventory, live.images)
-    for note in notes_on_unmatched(inventory, images) if has_live_step(steps) else ():
-        say(note)  # the notes come only after minutes
-    live = replace(live, workloads=workloads, images=images, purpose=f"{sources.base}: {sources.command()}")
+    live = _with_workloads_and_images(live, options, steps, inventory)
+    live = replace(live, purpose=f"{sources.base}: {sources.command()}")
     command = deploying_command(sources, options)
     kind_advice = ""
     if has_live_step(steps) and not options.is_for_users_cluster:
@@ -99,7 +95,7 @@ def make_plan(options: VerifyOptions) -> Plan:
 
         kind_advice = kind_commands(command_for_another_cluster(sources))
         if not kind_advice:
-            live = replace(live, obtaining=image_options(options, sources.folder, inventory, project, images))
+            live = replace(live, obtaining=image_options(options, sources.folder, inventory, project, live.images))
     return Plan(
         sources=sources,
         units=units,
@@ -111,6 +107,20 @@ def make_plan(options: VerifyOptions) -> Plan:
         command=command,
         kind_advice=kind_advice,
     )
+
+
+def _with_workloads_and_images(
+    live: LiveOptions, options: VerifyOptions, steps: Sequence[Step], inventory: Inventory
+) -> LiveOptions:
+    """Resolves the names of ``--workload`` and ``--image`` in the manifests. Raises BadInput."""
+    if live.runs_only_cron_jobs and not inventory.scheduled:
+        raise BadInput("These manifests have no CronJob to run.", next_step="omit --drills cronjobs")
+    workloads = chosen_workloads(options, steps, inventory)
+    images = with_repositories(inventory, live.images)
+    if has_live_step(steps):
+        for note in notes_on_unmatched(inventory, images):
+            say(note)  # the report has it too, but comes only after minutes
+    return replace(live, workloads=workloads, images=images)
 
 
 def plan_without_settings(sources: Sources, acceptances: tuple[Acceptance, ...] = ()) -> Plan:
@@ -136,7 +146,9 @@ def project_of(path: Path) -> Project:
     Consent, such as ``pull``, comes from the current folder's settings alone.
     """
     current = find_project()
-    return current if current.file or not os.path.exists(path) else find_project(path)  # noqa: PTH110 - never raises
+    if current.file or not os.path.exists(path):  # noqa: PTH110 - unlike Path.exists, it never raises
+        return current
+    return find_project(path)
 
 
 def _sources(options: VerifyOptions) -> Sources:
@@ -182,13 +194,18 @@ def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Projec
 
 
 def _leaves_out_a_setup(options: VerifyOptions, steps: Sequence[Step], project: Project) -> bool:
-    """A journey's setup may create what a URL shows. Step 5 sends it, and so does step 6 before its load."""
+    """Whether a journey has a setup that this run will not send. The URLs may show what that setup creates.
+
+    Step 5 sends the setups, and so does step 6 before its load.
+    """
     is_narrowed = options.context_name or options.stack or options.since
     sends_load = Step.FAST in steps and project.load.max_rate_per_s != 0 and not is_narrowed
-    return any(journey.setup for journey in project.journeys) and not (Step.SURVIVES in steps or sends_load)
+    sends_setups = Step.SURVIVES in steps or sends_load
+    return any(journey.setup for journey in project.journeys) and not sends_setups
 
 
 def _refuse_unusable(sources: Sources, unit: Unit, url: str) -> None:
+    """Raises BadInput if the unit has no objects, or ``--url`` leads to none of its Services."""
     manifests = unit.manifests
     if not manifests.objects and not manifests.unread:
         raise BadInput(
@@ -203,17 +220,18 @@ def _refuse_unusable(sources: Sources, unit: Unit, url: str) -> None:
 
 
 def with_target(live: LiveOptions, sources: Sources, project: Project) -> LiveOptions:
-    """Returns the options with the target, if the settings name one. Raises BadInput."""
+    """Adds the target cluster that the settings name, and the other deployments that share it. Raises BadInput."""
     settings = project.target_of(sources.named.name)
     if settings is None:
         return live
     from sim.manifests.target.reading import read_target  # noqa: PLC0415 - only a target needs it
 
     target = read_target(settings)
-    beside = []
-    for name, other in sources.named_deployments().items():
+    neighbours = []
+    for name, deployment in sources.named_deployments().items():
         if name != sources.named.name and project.target_of(name) == settings:
             project.deployments[name].require_files()
             # The command line's options are about the deployment that it names.
-            beside.append(replace(other, values=(), namespace="", units=(), settings=()).read()[0])
-    return replace(live, target=target, beside=tuple(beside))
+            without_options = replace(deployment, values=(), namespace="", units=(), settings=())
+            neighbours.append(without_options.read()[0])
+    return replace(live, target=target, beside=tuple(neighbours))

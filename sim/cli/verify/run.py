@@ -55,11 +55,7 @@ def run_verify(options: VerifyOptions) -> int:
     options = with_project_defaults(options)
     plan = make_plan(options)
     if options.stack:
-        from sim.cli.manifests.copied_files import drop_copied_files  # noqa: PLC0415
-        from sim.cli.manifests.drill import require_drillable  # noqa: PLC0415 - slow to load
-
-        require_drillable(options.stack, "Applying these manifests and drilling them", yes=options.yes)
-        drop_copied_files(options.stack, yes=options.yes)
+        _prepare_stack(options.stack, yes=options.yes)
     with showing_progress() as progress:
         live = _with_chosen_cluster(options, plan, progress)
         if live is None:
@@ -71,10 +67,19 @@ def run_verify(options: VerifyOptions) -> int:
     return EXIT_CODES[finished.report.status]
 
 
-def _with_chosen_cluster(options: VerifyOptions, plan: Plan, progress: Progress) -> LiveOptions | None:
-    """The live options with what may be done in the user's cluster, if they name one.
+def _prepare_stack(stack: str, *, yes: bool) -> None:
+    """Asks for consent to drill a developer's stack, and drops the files that were copied into its pods."""
+    from sim.cli.manifests.copied_files import drop_copied_files  # noqa: PLC0415
+    from sim.cli.manifests.drill import require_drillable  # noqa: PLC0415 - slow to load
 
-    None once ``--print-role`` or ``--dry-run`` has answered.
+    require_drillable(stack, "Applying these manifests and drilling them", yes=yes)
+    drop_copied_files(stack, yes=yes)
+
+
+def _with_chosen_cluster(options: VerifyOptions, plan: Plan, progress: Progress) -> LiveOptions | None:
+    """Adds to the live options what sim may do in the user's cluster, if the command line names one.
+
+    Returns None if ``--print-role`` or ``--dry-run`` has printed its answer, so that nothing is left to run.
     """
     if options.deploy:
         from sim.cli.verify.deploy import site_for  # noqa: PLC0415 - slow to load
@@ -120,6 +125,7 @@ def _present(options: VerifyOptions, plan: Plan, finished: _Finished) -> None:
 
 
 def request_of(options: VerifyOptions, plan: Plan, baseline: Baseline | None) -> VerifyRequest:
+    """What the pipeline needs to know beyond the steps' own input."""
     return VerifyRequest(
         sources=plan.sources,
         command=plan.command,
@@ -134,6 +140,7 @@ def request_of(options: VerifyOptions, plan: Plan, baseline: Baseline | None) ->
 
 
 def verification_of(options: VerifyOptions, plan: Plan, folder: Path, progress: Progress) -> Verification:
+    """The input of the steps, with an empty state."""
     compared = plan.compared
     local_command = plan.sources.command()
     if compared.topology is None:
@@ -161,7 +168,7 @@ def verification_of(options: VerifyOptions, plan: Plan, folder: Path, progress: 
 
 
 def _hooks(options: VerifyOptions, plan: Plan, progress: Progress) -> Hooks:
-    """A cluster that stays can be used as a stack afterwards."""
+    """The hooks that show progress and, for a cluster that stays, save it as a stack."""
     hooks = Hooks(on_progress=progress)
     if not options.keep and not options.reuse:
         return hooks

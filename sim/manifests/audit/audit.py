@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -29,64 +29,83 @@ NOT_ASKED = "no API server was asked"
 _RANKS = {rule.name: rank for rank, rule in enumerate(RULES)}
 
 
-def audit_set(found: ManifestSet, base: Path, answers: ServerAnswers | None = None, why_not: str = NOT_ASKED) -> Audit:
+def audit_set(
+    manifests: ManifestSet, base: Path, answers: ServerAnswers | None = None, why_not: str = NOT_ASKED
+) -> Audit:
     """Audit one deployment, and name files relative to ``base``. ``why_not`` says why there are no ``answers``."""
-    return auditor_of(found, base)(answers, why_not)
+    return auditor_of(manifests, base)(answers, why_not)
 
 
 def auditor_of(
-    found: ManifestSet, base: Path, inventory: Inventory | None = None
+    manifests: ManifestSet, base: Path, inventory: Inventory | None = None
 ) -> Callable[[ServerAnswers | None, str], Audit]:
-    """Returns ``audit_set`` for before and after an API server has answered. The rules run only once."""
-    audited = Audited(found, inventory)
-    remarks = {rule: list(dict.fromkeys(rule.check(audited))) if rule.check else [] for rule in RULES}
+    """Runs the rules once, and returns a function that makes the audit: before and after an API server has answered."""
+    audited = Audited(manifests, inventory)
+    remarks: dict[AuditRule, list[Remark]] = {}
+    for rule in RULES:
+        # A rule without a check is decided while the manifests are read, or by an API server.
+        remarks[rule] = list(dict.fromkeys(rule.check(audited))) if rule.check else []
     return partial(_audit, audited, base, remarks)
 
 
 def _audit(
     audited: Audited, base: Path, remarks: dict[AuditRule, list[Remark]], answers: ServerAnswers | None, why_not: str
 ) -> Audit:
-    found = audited.found
+    """Turns the rules' remarks, the unread sources and the API server's answers into results."""
+    manifests = audited.found
     if answers is not None:
         from sim.manifests.audit.refusals import with_answers  # noqa: PLC0415 - only an API server answers
 
         remarks = with_answers(remarks, answers, audited)
-    unread = [_unread(source, base) for source in (*found.unread, *found.ignored)]
-    findings = [result for result in unread if result.status is Status.FAIL]
-    findings += (_result_with_place(rule, remark, found, base) for rule, made in remarks.items() for remark in made)
-    failed = {finding.rule for finding in findings}
-    not_checked: dict[result.Rule, str] = {
-        rule: why for rule, why in _not_checked(found, answers, why_not) if rule not in failed
-    }
-    notes = list(found.notes)
-    if answers is None and REFUSED in failed and found.read:
-        notes.append(f"an API server may reject more: {why_not}")
-    if answers is not None and answers.unchecked and REFUSED in failed:
-        notes.append(answers.gaps)
-    undecided = {result.rule for result in unread if result.status is Status.UNKNOWN} - failed
+    of_sources = [_result_of_unread(source, base) for source in (*manifests.unread, *manifests.ignored)]
+    unavailable = [result for result in of_sources if result.status is Status.UNKNOWN]
+    findings = [result for result in of_sources if result.status is Status.FAIL]
+    for rule, rule_remarks in remarks.items():
+        findings += [_result_with_place(rule, remark, manifests, base) for remark in rule_remarks]
+
+    # A rule that has a finding is decided, whatever else could not be checked for it.
+    failed_rules = {finding.rule for finding in findings}
+    unchecked = _unchecked_rules(manifests, answers, why_not)
+    not_checked: dict[result.Rule, str] = {rule: why for rule, why in unchecked.items() if rule not in failed_rules}
+    undecided_rules = {result.rule for result in unavailable} - failed_rules
+    notes = list(manifests.notes)
+    if REFUSED in failed_rules:
+        notes += _notes_on_further_rejections(manifests, answers, why_not)
     return Audit(
-        root=found.paths[0],
+        root=manifests.paths[0],
         base=base,
-        kinds=Counter(known.kind for known in found.objects),
-        judged=tuple(rule for rule in RULES if rule not in not_checked and rule not in undecided),
+        kinds=Counter(object_id.kind for object_id in manifests.objects),
+        judged=tuple(rule for rule in RULES if rule not in not_checked and rule not in undecided_rules),
         findings=in_order(_distinct(findings)),
         notes=notes,
         not_checked=not_checked,
         server=answers.version if answers else "",
-        unavailable=[result for result in unread if result.status is Status.UNKNOWN],
+        unavailable=unavailable,
     )
 
 
-def _not_checked(found: ManifestSet, answers: ServerAnswers | None, why_not: str) -> Iterator[tuple[AuditRule, str]]:
-    if not found.read:
-        yield from ((rule, "no object could be read") for rule in RULES)
-    elif answers is None:
-        yield from ((rule, why_not) for rule in (REFUSED, SERVER_WARNING))
-    elif answers.unchecked:
-        yield REFUSED, answers.gaps
+def _notes_on_further_rejections(manifests: ManifestSet, answers: ServerAnswers | None, why_not: str) -> list[str]:
+    """Says that the list of rejected objects may be incomplete, if an API server has not seen all objects."""
+    if answers is None and manifests.read:
+        return [f"an API server may reject more: {why_not}"]
+    if answers is not None and answers.unchecked:
+        return [answers.gaps]
+    return []
 
 
-def _unread(unread: Unread, base: Path) -> Result:
+def _unchecked_rules(manifests: ManifestSet, answers: ServerAnswers | None, why_not: str) -> dict[AuditRule, str]:
+    """The rules that could not be checked in full, each with the reason."""
+    if not manifests.read:
+        return dict.fromkeys(RULES, "no object could be read")
+    if answers is None:
+        return {REFUSED: why_not, SERVER_WARNING: why_not}
+    if answers.unchecked:
+        return {REFUSED: answers.gaps}
+    return {}
+
+
+def _result_of_unread(unread: Unread, base: Path) -> Result:
+    """A failure for a source that is at fault, and an UNKNOWN for one that sim could not read or had to guess."""
     rule = RULE_OF_CAUSE[unread.cause]
     place = Place(unread.location.relative_to(base), unread.location.line)
     message = unread.message.removesuffix(".") if unread.next_step else unread.message
@@ -102,8 +121,8 @@ def _unread(unread: Unread, base: Path) -> Result:
     return rule.failed("", message, **details | {"severity": Severity.WARNING if unread.doubtful else rule.severity})
 
 
-def _result_with_place(rule: AuditRule, remark: Remark, found: ManifestSet, base: Path) -> Result:
-    location = found.locate(remark.subject, *remark.path)
+def _result_with_place(rule: AuditRule, remark: Remark, manifests: ManifestSet, base: Path) -> Result:
+    location = manifests.locate(remark.subject, *remark.path)
     return rule.failed(
         remark.subject,
         remark.message,
@@ -115,14 +134,17 @@ def _result_with_place(rule: AuditRule, remark: Remark, found: ManifestSet, base
 
 
 def _severity(rule: AuditRule, remark: Remark) -> Severity:
+    """The rule's severity, raised for what surely breaks, and lowered for what is doubtful or expected."""
     if remark.breaks:
         return Severity.ERROR
     severity = Severity.WARNING if remark.doubtful else rule.severity
-    return Severity.NOTE if remark.expected and not severity.is_error else severity
+    if remark.expected and not severity.is_error:
+        return Severity.NOTE
+    return severity
 
 
 def rank_of(rule: result.Rule) -> int:
-    """Its place in the table. The other rules of step 1 follow."""
+    """The rule's position in the audit's table. The other rules of step 1 come after all of those."""
     return _RANKS.get(rule.name, len(_RANKS))
 
 

@@ -36,7 +36,8 @@ Locator = Callable[[ObjectId, FieldPath], Place]
 class Inventory:
     """The workloads, Services and servers of one deployment.
 
-    ``secrets`` are the values that discovery has told the gate of. ``operated``: servers of absent operators.
+    ``secrets`` are the values that discovery has registered for redaction. ``operated`` are the servers that custom
+    resources ask for, and whose operator does not run. ``beyond`` names what other units of the repository define.
     """
 
     objects: Objects = field(repr=False)
@@ -60,15 +61,18 @@ class Inventory:
     @property
     def scheduled(self) -> list[Workload]:
         """The CronJobs that are not suspended."""
-        active = {known for known, data in self.of("CronJob") if not at(data, "spec", "suspend")}
+        active = {object_id for object_id, data in self.of("CronJob") if not at(data, "spec", "suspend")}
         return [workload for workload in self.workloads if workload.id in active]
 
     def of(self, *kinds: str) -> Iterator[tuple[ObjectId, Mapping[str, Plain]]]:
-        return ((known, data) for known, data in self.objects.items() if known.kind in kinds)
+        """Yields the id and the data of each object of these kinds."""
+        for object_id, data in self.objects.items():
+            if object_id.kind in kinds:
+                yield object_id, data
 
-    def locate(self, known: ObjectId, *path: str | int) -> Place:
+    def locate(self, object_id: ObjectId, *path: str | int) -> Place:
         """Returns where an object is written; with ``path``, where that field is, or the nearest above it."""
-        return self.locator(*as_written(self.created, known, path))
+        return self.locator(*as_written(self.created, object_id, path))
 
     def locate_variable(self, workload: Workload, container: Container, variable: str) -> Place:
         """Returns where the variable is written; the container, if it is not in its ``env``."""
@@ -76,64 +80,58 @@ class Inventory:
         path = ("env", names.index(variable)) if variable in names else ()
         return self.locate(workload.id, *container.path, *path)
 
-    def with_objects(self, more: Iterable[dict[str, Plain]]) -> Inventory:
-        """Discovered again with core objects that a cluster has made, such as the Secrets of operators."""
-        added = {
-            ObjectId(
-                str(at(body, "metadata", "namespace") or ""),
-                str(body.get("kind") or "Secret"),  # the items of an API server's list have no kind
-                str(at(body, "metadata", "name")),
-            ): body
-            for body in more
-        }
+    def with_objects(self, bodies: Iterable[dict[str, Plain]]) -> Inventory:
+        """Repeats discovery with core objects that a cluster has made, such as the Secrets of operators."""
+        added = {}
+        for body in bodies:
+            namespace = str(at(body, "metadata", "namespace") or "")
+            kind = str(body.get("kind") or "Secret")  # the items of an API server's list have no kind
+            name = str(at(body, "metadata", "name"))
+            added[ObjectId(namespace, kind, name)] = body
         return self._discovered_again(added, self.created)
 
-    def with_created(self, more: Sequence[Created]) -> Inventory:
-        """Discovered again with what operators have created for its custom resources."""
-        added = {object_id: body for operand in more for object_id, body in operand.objects.items()}
-        return self._discovered_again(added, (*self.created, *more))
+    def with_created(self, operands: Sequence[Created]) -> Inventory:
+        """Repeats discovery with what operators have created for the custom resources."""
+        added: Objects = {}
+        for operand in operands:
+            added.update(operand.objects)
+        return self._discovered_again(added, (*self.created, *operands))
 
     def _discovered_again(self, added: Objects, created: tuple[Created, ...]) -> Inventory:
         discovered = discover(self.objects | added, self.locator, created)
         return replace(discovered, beyond=self.beyond).with_observed(self.observed)
 
-    def with_observed(self, more: Iterable[Observed]) -> Inventory:
+    def with_observed(self, observations: Iterable[Observed]) -> Inventory:
         """Returns the inventory with its servers as they run.
 
         A later observation of a container replaces an earlier one.
         """
-        observed = tuple({(seen.workload, seen.container): seen for seen in (*self.observed, *more)}.values())
-        if not observed:
+        latest = {}
+        for observation in (*self.observed, *observations):
+            latest[observation.workload, observation.container] = observation
+        if not latest:
             return self
-        servers = corrected_servers(
-            self.servers, observed, self.workloads, self.services, ReferencedObjects(self.objects)
-        )
+        observed = tuple(latest.values())
+        referenced = ReferencedObjects(self.objects)
+        servers = corrected_servers(self.servers, observed, self.workloads, self.services, referenced)
         return replace(self, servers=servers, observed=observed)
 
 
 def discover(
-    objects: Objects, locator: Locator = lambda _known, _path: NOWHERE, created: tuple[Created, ...] = ()
+    objects: Objects, locator: Locator = lambda _object_id, _path: NOWHERE, created: tuple[Created, ...] = ()
 ) -> Inventory:
-    sources = ReferencedObjects(objects if created else {})
-    workloads = tuple(with_created_workloads(read_workloads(objects), created, sources))
+    """Finds the workloads, Services, servers and host names in the objects, and registers their secrets for redaction.
+
+    ``locator`` says where a field of an object is written. ``created`` is what running operators have created.
+    """
+    referenced = ReferencedObjects(objects if created else {})
+    workloads = tuple(with_created_workloads(read_workloads(objects), created, referenced))
     services = tuple(read_services(objects, workloads))
     if created:
         services = tuple(with_created_backends(service, objects, workloads, created) for service in services)
-    selecting: dict[ObjectId, list[Service]] = defaultdict(list)
-    for service in services:
-        for workload in service.workloads:
-            selecting[workload.id].append(service)
-    servers = tuple(
-        as_its_operator_runs_it(server, objects, sources)
-        for workload in workloads
-        for server in servers_of(workload, selecting[workload.id])
-    )
-    named = by_name(services)
-    namespaces = namespaces_of(objects)
-    hosts = tuple(host for workload in workloads for host in host_references(workload, named, namespaces))
+    servers = _servers_in(workloads, services, objects, referenced)
+    hosts = _hosts_named_by(workloads, services, objects)
     secrets = learn_deployment(objects, workloads, services, servers)
-    running = {server.workload.created_for for server in servers} | {workload.id for workload in workloads}
-    operated = tuple(server for server in operated_servers(objects) if server.workload.id not in running)
     return Inventory(
         objects=objects,
         workloads=workloads,
@@ -142,6 +140,41 @@ def discover(
         hosts=hosts,
         secrets=secrets,
         locator=locator,
-        operated=operated,
+        operated=_servers_of_absent_operators(objects, workloads, servers),
         created=created,
     )
+
+
+def _servers_in(
+    workloads: Sequence[Workload], services: Sequence[Service], objects: Objects, referenced: ReferencedObjects
+) -> tuple[Server, ...]:
+    """The databases, brokers and other servers that sim recognises in the workloads' containers."""
+    services_by_workload: dict[ObjectId, list[Service]] = defaultdict(list)
+    for service in services:
+        for workload in service.workloads:
+            services_by_workload[workload.id].append(service)
+    servers: list[Server] = []
+    for workload in workloads:
+        recognised = servers_of(workload, services_by_workload[workload.id])
+        servers += [as_its_operator_runs_it(server, objects, referenced) for server in recognised]
+    return tuple(servers)
+
+
+def _hosts_named_by(
+    workloads: Sequence[Workload], services: Sequence[Service], objects: Objects
+) -> tuple[HostReference, ...]:
+    """The hosts that the workloads' configuration names."""
+    services_by_name = by_name(services)
+    namespaces = namespaces_of(objects)
+    hosts: list[HostReference] = []
+    for workload in workloads:
+        hosts += host_references(workload, services_by_name, namespaces)
+    return tuple(hosts)
+
+
+def _servers_of_absent_operators(
+    objects: Objects, workloads: Sequence[Workload], servers: Sequence[Server]
+) -> tuple[Server, ...]:
+    """The servers that custom resources ask for, and for which no operator has created a workload."""
+    running = {server.workload.created_for for server in servers} | {workload.id for workload in workloads}
+    return tuple(server for server in operated_servers(objects) if server.workload.id not in running)

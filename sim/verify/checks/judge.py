@@ -89,6 +89,8 @@ DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Res
 
 @dataclass(frozen=True, slots=True)
 class VerifyEvidence:
+    """All that the checks read: the history of the live steps, and what was deployed."""
+
     observations: Sequence[Observation]
     inventory: Inventory
     topology: Topology | None
@@ -115,61 +117,67 @@ class VerifyEvidence:
 
 
 def judge_step(step: Step, steps: Sequence[Step], evidence: VerifyEvidence, *, finished: bool) -> list[Result]:
-    """The results of one of the run's ``steps``.
+    """Returns the results of one of the run's ``steps``: of its checks, and of the routes and symptoms that it reports.
 
     A step that has not ``finished`` already has an UNKNOWN that says so, and gets no second one without a subject.
     """
-    results = _own_results(step, steps, evidence, finished=finished)
-    general = _general_results(step, steps, evidence, results)
-    # That nothing went wrong is no evidence for a step that has none of its own.
+    results = _results_of_checks(step, steps, evidence, finished=finished)
+    general = _routes_and_symptoms(step, steps, evidence, results)
+    if not general:
+        return results
+    # That nothing went wrong is no evidence for a step whose checks have none.
     has_verdict = any(result.status is not Status.UNKNOWN or is_measurement(result) for result in results)
-    for result in about_applications(general, evidence.observations, evidence.inventory) if general else ():
-        own = replace(result, rule=replace(result.rule, step=step))
-        if has_verdict or counted_status(own, strict=False) is not Status.PASS:
-            results.append(own)
-        elif own.status is Status.FAIL:  # as a warning, it would let the step pass
-            results.append(replace(own, status=Status.UNKNOWN, not_checked=NotChecked.REPORTED_ELSEWHERE))
+    for result in about_applications(general, evidence.observations, evidence.inventory):
+        in_this_step = replace(result, rule=replace(result.rule, step=step))
+        if has_verdict or counted_status(in_this_step, strict=False) is not Status.PASS:
+            results.append(in_this_step)
+        elif in_this_step.status is Status.FAIL:  # as a warning, it would let the step pass
+            results.append(replace(in_this_step, status=Status.UNKNOWN, not_checked=NotChecked.REPORTED_ELSEWHERE))
     return results
 
 
-def _general_results(
-    step: Step, steps: Sequence[Step], evidence: VerifyEvidence, own: Sequence[Result]
+def _routes_and_symptoms(
+    step: Step, steps: Sequence[Step], evidence: VerifyEvidence, step_results: Sequence[Result]
 ) -> list[Result]:
     """The results of the routes and the symptoms, if this step reports them. No step of an earlier release does."""
     routes = only(evidence.of(step), ops.ROUTE_CHECKED)
-    watched = {end.part: end.step for end in WatchEnded.all_in(evidence.observations)}
-    if not routes and step.number not in watched.values():
+    reporting_step = {end.part: end.step for end in WatchEnded.all_in(evidence.observations)}
+    if not routes and step.number not in reporting_step.values():
         return []
     observations = [observation for observation in evidence.observations if observation.scenario != ops.UPGRADE]
     running = Running(observations, evidence.inventory)
     results = list(judge_routes(routes, running))
-    if not watched:
+    if not reporting_step:
         return results
-    known = [*own, *results]
-    for other in set(steps) - {step}:
-        known += _own_results(other, steps, evidence, finished=False)
-    symptoms = list(judge_symptoms([*observations, *evidence.aside], running, known))
-    if watched.get(ops.SYMPTOMS) == step.number:
+    # A symptom needs no result of its own if a finding of any step explains it.
+    explanations = [*step_results, *results]
+    for other_step in set(steps) - {step}:
+        explanations += _results_of_checks(other_step, steps, evidence, finished=False)
+    symptoms = list(judge_symptoms([*observations, *evidence.aside], running, explanations))
+    if reporting_step.get(ops.SYMPTOMS) == step.number:
         results += symptoms
-        results += judge_refused_clients(observations, running.subjects, [*known, *symptoms])
-    if watched.get(ops.UPGRADE) == step.number:
-        results += judge_after_upgrade(evidence.of_part(ops.UPGRADE), running, [*known, *symptoms])
+        results += judge_refused_clients(observations, running.subjects, [*explanations, *symptoms])
+    if reporting_step.get(ops.UPGRADE) == step.number:
+        results += judge_after_upgrade(evidence.of_part(ops.UPGRADE), running, [*explanations, *symptoms])
     return results
 
 
-def _own_results(step: Step, steps: Sequence[Step], evidence: VerifyEvidence, *, finished: bool) -> list[Result]:
-    if step not in LIVE_STEPS or not (finished or _has_begun(step, evidence)):
+def _results_of_checks(step: Step, steps: Sequence[Step], evidence: VerifyEvidence, *, finished: bool) -> list[Result]:
+    """The results of the step's checks, of what it has skipped, and an UNKNOWN if it has shown nothing."""
+    if step not in LIVE_STEPS:
         return []
-    skipped = [
-        left_out(step, omission.what, omission.why, on_purpose=omission.is_ok)
-        for omission in LeftOut.all_in(evidence.of(step))
-    ]
+    if not finished and not _has_begun(step, evidence):
+        return []
+    omissions = LeftOut.all_in(evidence.of(step))
+    skipped = [left_out(step, omission.what, omission.why, on_purpose=omission.is_ok) for omission in omissions]
     judged = about_applications(_JUDGES[step](evidence), evidence.observations, evidence.inventory)
     judged = with_operators_advice(judged, evidence.inventory)
     if not finished:
-        return [*skipped, *(result for result in judged if result.subject or result.status is not Status.UNKNOWN)]
+        specific = [result for result in judged if result.subject or result.status is not Status.UNKNOWN]
+        return [*skipped, *specific]
     results = [*skipped, *judged]
-    if why := _why_no_evidence(step, steps, evidence, results):
+    why = _why_no_evidence(step, steps, evidence, results)
+    if why:
         results.append(no_evidence_result(step, why))
     return results
 
@@ -199,20 +207,21 @@ def _judge_isolation(evidence: VerifyEvidence) -> Iterator[Result]:
 
 
 def _judge_drills(evidence: VerifyEvidence) -> Iterator[Result]:
+    """Judges step 5: the drills or the journeys' trials, then the CronJobs, then the upgrade."""
+    inventory = evidence.inventory
     started = [observation for observation in evidence.of(Step.STARTS) if observation.op in {ops.CLUSTER, ops.START}]
     drilled = all_attempt_observations(evidence.observations)
-    upgraded = [observation for observation in evidence.observations if observation.scenario == ops.UPGRADE]
-    has_drills = any(
-        observation.op not in {ops.ROUTE, ops.ROUTE_CHECKED, ops.CLIENT_REFUSED} for observation in drilled
-    )
+    upgraded = evidence.of_part(ops.UPGRADE)
+    without_a_drill = {ops.ROUTE, ops.ROUTE_CHECKED, ops.CLIENT_REFUSED}
+    has_drills = any(observation.op not in without_a_drill for observation in drilled)
     if has_only_tried_journeys(drilled):
-        yield from judge_trials([*started, *drilled], evidence.inventory)
+        yield from judge_trials([*started, *drilled], inventory)
     elif has_drills or not upgraded:  # otherwise the upgrade was the only drill
-        judge = partial(_judge_drills_and_same_shapes, evidence.inventory, finished_attempts(drilled))
+        judge = partial(_judge_drills_and_same_shapes, inventory, finished_attempts(drilled))
         yield from judge_all_attempts(judge, [*started, *drilled])
-    yield from judge_cron_jobs([*started, *evidence.of_part(ops.CRON_JOBS)], evidence.inventory)
-    yield from judge_upgrade(upgraded, evidence.inventory)
-    yield from judge_journeys(upgraded, evidence.inventory)
+    yield from judge_cron_jobs([*started, *evidence.of_part(ops.CRON_JOBS)], inventory)
+    yield from judge_upgrade(upgraded, inventory)
+    yield from judge_journeys(upgraded, inventory)
 
 
 def _judge_drills_and_same_shapes(
@@ -251,14 +260,15 @@ _JUDGES = {
 
 
 def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: VerifyEvidence, results: Sequence[Result]) -> str:
-    """Why the step has shown nothing; empty if it has, or had nothing to try."""
-    if coverage := coverage_of(evidence.observations, evidence.inventory):
-        if step in _steps_that_need_programs(steps) and not coverage.own_programs:
+    """Says why the step has shown nothing; empty if it has, or had nothing to try."""
+    coverage = coverage_of(evidence.observations, evidence.inventory)
+    if coverage and step in _steps_that_need_programs(steps):
+        if not coverage.own_programs:
             return "none of your applications ran"
-        if step in _steps_that_need_programs(steps) and _have_all_failed_on_guesses(evidence):
+        if _have_all_failed_on_guesses(evidence):
             return "none of your applications started with what sim has guessed"
-        if step is Step.SURVIVES and not coverage.disrupted and not _needs_no_drill(evidence):
-            return "none of your applications was disrupted"
+    if coverage and step is Step.SURVIVES and not coverage.disrupted and not _needs_no_drill(evidence):
+        return "none of your applications was disrupted"
     needs_evidence = any(omission.owed for omission in LeftOut.all_in(evidence.of(step)))
     if needs_evidence and all(result.status is Status.UNKNOWN for result in results):
         return "all of its checks were skipped"
@@ -266,10 +276,9 @@ def _why_no_evidence(step: Step, steps: Sequence[Step], evidence: VerifyEvidence
 
 
 def _needs_no_drill(evidence: VerifyEvidence) -> bool:
-    """Whether other shards have them, or the user wants none."""
-    return any(
-        plan.only_journeys or plan.drills != plan.of_this_shard for plan in DrillsPlanned.all_in(evidence.observations)
-    )
+    """Whether the user has asked for no drill, or other shards run some of them."""
+    plans = DrillsPlanned.all_in(evidence.observations)
+    return any(plan.only_journeys or plan.drills != plan.of_this_shard for plan in plans)
 
 
 def _have_all_failed_on_guesses(evidence: VerifyEvidence) -> bool:
@@ -279,5 +288,9 @@ def _have_all_failed_on_guesses(evidence: VerifyEvidence) -> bool:
 
 
 def _steps_that_need_programs(steps: Sequence[Step]) -> Sequence[Step]:
-    """Steps 3 and 5, or else the run's last. Policies are tested as well on a stand-in as on a program."""
-    return [step for step in steps if step in {Step.STARTS, Step.SURVIVES}] or steps[-1:]
+    """The steps that prove nothing unless a real application ran: 3 and 5, or else the run's last.
+
+    Step 4 is not among them: policies are tested as well on a stand-in as on a program.
+    """
+    needing = [step for step in steps if step in {Step.STARTS, Step.SURVIVES}]
+    return needing or steps[-1:]

@@ -36,7 +36,10 @@ def judge_folder(folder: Path, *, strict: bool = False) -> Report:
 
 
 def read_folder(folder: Path) -> tuple[Saved, list[StepRun], VerifyEvidence | None]:
-    """What was saved, the steps judged again without what they carried over, and the evidence. Raises BadInput."""
+    """Returns what was saved, the steps judged again, and the evidence. Raises BadInput.
+
+    The steps lack the results that ``--since`` has carried over, which are in what was saved.
+    """
     file = folder / EVIDENCE_FILE
     if not file.is_file():
         raise BadInput(
@@ -48,21 +51,35 @@ def read_folder(folder: Path) -> tuple[Saved, list[StepRun], VerifyEvidence | No
         document = parse_stored_json(file.read_bytes(), file)
         if document["schema"] != SCHEMA:
             raise BadInput(f"{file} was written by a newer sim.", next_step="run sim judge from that version")
-        saved = msgspec.convert(with_field_names(with_reasons(document["saved"])), Saved)
-        if not document.get("has_facts"):
-            saved = _with_facts(saved)
-        evidence = _evidence(folder, document["inventory"], saved) if document["inventory"] else None
+        saved = _saved_in(document)
+        evidence = None
+        if document["inventory"]:  # only a run with a live step stores one
+            evidence = _read_evidence(folder, document["inventory"], saved)
         runs = [judged_again(run, saved, evidence) for run in saved.steps]
-        if (folder / JSON_FILE).is_file():
-            recorded = stored_steps(folder / JSON_FILE)
-            runs = with_removed_rules(runs, recorded)
-            if saved.asked is None:
-                runs = as_recorded(runs, recorded)
-        return saved, runs, evidence
+        return saved, _with_recorded_verdicts(runs, saved, folder / JSON_FILE), evidence
+
+
+def _saved_in(document: dict[str, Any]) -> Saved:
+    """Converts the stored fields, whichever release has written them."""
+    fields = with_field_names(with_reasons(document["saved"]))
+    saved = msgspec.convert(fields, Saved)
+    if document.get("has_facts"):
+        return saved
+    return _with_facts(saved)
+
+
+def _with_recorded_verdicts(runs: list[StepRun], saved: Saved, report_file: Path) -> list[StepRun]:
+    """Keeps what the report has recorded where today's checks cannot tell: removed rules, and earlier releases."""
+    if not report_file.is_file():
+        return runs
+    recorded = stored_steps(report_file)
+    runs = with_removed_rules(runs, recorded)
+    is_of_earlier_release = saved.asked is None
+    return as_recorded(runs, recorded) if is_of_earlier_release else runs
 
 
 def _with_facts(saved: Saved) -> Saved:
-    """What a release up to 0.4 has stored, with the facts that the sentences of its results state."""
+    """Adds facts to the results of a release up to 0.4, which stated them only in sentences."""
     steps = tuple(replace(run, results=tuple(map(with_facts, run.results))) for run in saved.steps)
     saved = replace(saved, steps=steps)
     if saved.old:
@@ -86,10 +103,13 @@ def _damage_as_bad_input(folder: Path) -> Iterator[None]:
         ) from error
 
 
-def _evidence(folder: Path, inventory: dict[str, Any], saved: Saved) -> VerifyEvidence:
-    file = folder / TOPOLOGY_FILE
-    topology = parse_topology(read_text(file), str(file)) if saved.heading.topology else None
-    return VerifyEvidence.from_history(read_history(folder / HISTORY_FILE), from_document(inventory), topology)
+def _read_evidence(folder: Path, inventory: dict[str, Any], saved: Saved) -> VerifyEvidence:
+    topology = None
+    if saved.heading.topology:
+        file = folder / TOPOLOGY_FILE
+        topology = parse_topology(read_text(file), str(file))
+    history = read_history(folder / HISTORY_FILE)
+    return VerifyEvidence.from_history(history, from_document(inventory), topology)
 
 
 def judged_again(run: StepRun, saved: Saved, evidence: VerifyEvidence | None) -> StepRun:

@@ -49,42 +49,60 @@ class _Checked:
 
 
 @dataclass(slots=True)
-class _Asked:
-    """What API servers have answered, by unit. ``why_not``: why one has no answers. ``is_needed``: it should have."""
+class _DryRuns:
+    """What API servers have answered to the dry runs."""
 
     answers: dict[str, ServerAnswers] = field(default_factory=dict)
+    """By the unit's name."""
     why_not: str = "no API server was asked (--no-server)"
+    """Why a unit has no answers."""
     is_needed: bool = False
+    """Whether missing answers count against the verdict: the user or a later step has asked for a server."""
 
 
 def accepted(context: Verification) -> Iterator[Result]:
     """Audits each unit, with the answers of an API server if there is one."""
     checked_units = [_Checked.of(context, unit) for unit in context.units]
     of_settings = _settings_results(context)
-    asked = _Asked()
-    if context.server is not False:
-        # A server takes up to minutes to start.
+    if context.server is False:
+        dry_runs = _DryRuns()
+    else:
+        # A server takes up to minutes to start, so the user first gets what is known without it.
         context.hooks.on_results(Step.ACCEPTED, chain(_offline_results(checked_units), of_settings))
-        on_cluster = _gets_a_new_cluster(context)
-        try:
-            _ask(context, asked.answers, on_cluster=on_cluster)
-        except SimError as error:
-            asked.is_needed = on_cluster or context.server is True
-            asked.why_not = f"no API server was asked: {error.what}"
-    yield from across([(checked.unit, _results(context, checked, asked)) for checked in checked_units])
+        dry_runs = _try_dry_runs(context)
+    yield from across([(checked.unit, _results(context, checked, dry_runs)) for checked in checked_units])
     yield from of_settings
-    if target := context.options.target:
+    if context.options.target:
         from sim.verify.steps.target import target_results  # noqa: PLC0415 - only a target needs it
 
-        yield from across([(context.units[0], target_results(context, target))])
+        yield from across([(context.units[0], target_results(context, context.options.target))])
     if not any(map(_has_workloads, context.units)):
-        unread = [failure.message for unit in context.units for failure in unit.manifests.failures]
-        yield no_evidence(Step.ACCEPTED).unknown(
-            "", "No workload was found.", *unread[:_MAX_REASONS], fix="name the folder or repository that has them"
-        )
+        yield _no_workload_result(context.units)
+
+
+def _try_dry_runs(context: Verification) -> _DryRuns:
+    """Asks an API server about each unit. If none is available, the result says why."""
+    dry_runs = _DryRuns()
+    on_cluster = _gets_a_new_cluster(context)
+    try:
+        _ask(context, dry_runs.answers, on_cluster=on_cluster)
+    except SimError as error:
+        dry_runs.is_needed = on_cluster or context.server is True
+        dry_runs.why_not = f"no API server was asked: {error.what}"
+    return dry_runs
+
+
+def _no_workload_result(units: Sequence[Unit]) -> Result:
+    reasons: list[str] = []
+    for unit in units:
+        reasons += [failure.message for failure in unit.manifests.failures]
+    return no_evidence(Step.ACCEPTED).unknown(
+        "", "No workload was found.", *reasons[:_MAX_REASONS], fix="name the folder or repository that has them"
+    )
 
 
 def _settings_results(context: Verification) -> list[Result]:
+    """Checks the journeys, URLs and supplies of ``sim.toml`` against the manifests."""
     project = context.options.project
     if not project.journeys and not project.urls and project.supply == SupplySettings():
         return []
@@ -100,9 +118,12 @@ def _gets_a_new_cluster(context: Verification) -> bool:
 
 
 def _offline_results(checked_units: Sequence[_Checked]) -> Iterator[Result]:
-    yield from across(
-        [(checked.unit, (*checked.audit(None, "").findings, *checked.others)) for checked in checked_units]
-    )
+    """Yields the findings that need no API server. A hook that does not read them costs no audit."""
+    results_by_unit = []
+    for checked in checked_units:
+        audit = checked.audit(None, "")
+        results_by_unit.append((checked.unit, (*audit.findings, *checked.others)))
+    yield from across(results_by_unit)
 
 
 def _is_empty(context: Verification, unit: Unit) -> bool:
@@ -114,9 +135,10 @@ def _has_workloads(unit: Unit) -> bool:
     return bool(unit.inventory.operated or Pods(unit.inventory.objects, unit.inventory.workloads).workloads)
 
 
-def _results(context: Verification, checked: _Checked, asked: _Asked) -> Iterator[Result]:
-    answers = asked.answers.get(checked.unit.name)
-    audit = checked.audit(answers, asked.why_not)
+def _results(context: Verification, checked: _Checked, dry_runs: _DryRuns) -> Iterator[Result]:
+    """Yields one unit's findings, a PASS for each rule that found nothing, and an UNKNOWN for each unchecked one."""
+    answers = dry_runs.answers.get(checked.unit.name)
+    audit = checked.audit(answers, dry_runs.why_not)
     yield from (*audit.findings, *audit.unavailable)
     context.state.notes += audit.notes
     context.state.server_version = context.state.server_version or audit.server
@@ -126,28 +148,28 @@ def _results(context: Verification, checked: _Checked, asked: _Asked) -> Iterato
     for rule in audit.judged:
         if rule not in failed:
             yield rule.passed("", f"Not found: {rule.title[0].lower()}{rule.title[1:]}")
-    fix = _how_to_get_answers(asked, answers)
+    fix = _how_to_get_answers(dry_runs, answers)
     is_unasked = answers is None and bool(checked.unit.manifests.read)
     facts = Facts(problem=Problem.NO_API_SERVER if is_unasked else None)
-    reason = _why_not_checked(context, checked.unit, asked)
+    reason = _why_not_checked(context, checked.unit, dry_runs)
     for rule, why in audit.not_checked.items():
         yield rule.unknown("", why, origin=Origin.SIM, not_checked=reason, fix=fix, facts=facts)
     yield from checked.others
 
 
-def _why_not_checked(context: Verification, unit: Unit, asked: _Asked) -> NotChecked | None:
+def _why_not_checked(context: Verification, unit: Unit, dry_runs: _DryRuns) -> NotChecked | None:
     """Why it does not count that some of the audit's rules have no result; None if it does."""
-    if asked.is_needed:
+    if dry_runs.is_needed:
         return None
     if not unit.manifests.read:
         return NotChecked.REPORTED_ELSEWHERE
-    if unit.name in asked.answers:
+    if unit.name in dry_runs.answers:
         return NotChecked.NO_OPERATOR  # the server lacks the CRDs of some objects
     return NotChecked.LEFT_OUT if context.server is False else NotChecked.NO_API_SERVER
 
 
-def _how_to_get_answers(asked: _Asked, answers: ServerAnswers | None) -> str:
-    if asked.is_needed:
+def _how_to_get_answers(dry_runs: _DryRuns, answers: ServerAnswers | None) -> str:
+    if dry_runs.is_needed:
         return "sim doctor"
     return "--server" if answers is None else ""
 
@@ -156,7 +178,8 @@ def _results_beside_audit(context: Verification, unit: Unit) -> Iterator[Result]
     yield from account_results(unit.inventory)
     yield from stray_login_results(unit.inventory)
     yield from job_results(unit.inventory)
-    yield from (result for predict in PREDICTIONS for result in predict(unit.inventory))
+    for predict in PREDICTIONS:
+        yield from predict(unit.inventory)
     yield from context.hooks.predict_upgrade(unit)
     yield from context.hooks.findings_in_source(unit)
     yield from chart_value_results(unit.manifests, unit.values, unit.base)
@@ -187,7 +210,8 @@ def _ask(context: Verification, answers: dict[str, ServerAnswers], *, on_cluster
         installed = context.once(installed_operators)
         context.say("asking the API server about every object")
         answers[context.units[0].name] = dry_run(api, context.manifests, installed.running)
-    if others := [unit for unit in context.units if unit.manifests.read and unit.name not in answers]:
+    remaining_units = [unit for unit in context.units if unit.manifests.read and unit.name not in answers]
+    if remaining_units:
         with bare_api_server(connect(), context.say if context.server else None) as api:
-            for unit in others:
+            for unit in remaining_units:
                 answers[unit.name] = dry_run(api, unit.manifests)

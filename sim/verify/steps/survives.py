@@ -1,4 +1,4 @@
-"""Step 5: plans the drills, records whom they are about, and has them run."""
+"""Step 5: plans the drills, records which workloads they are about, and runs them."""
 
 from __future__ import annotations
 
@@ -89,20 +89,28 @@ def _allowed_drills(options: LiveOptions) -> list[Drill]:
 
 
 def _copies_wanted(context: Verification, running: Sequence[Workload], grouping: Grouping) -> int:
-    """Plans as if all journeys worked, so that the copies can start while those are tried."""
+    """How many copies of the deployment to drill side by side.
+
+    It plans as if all journeys worked, so that the copies can start while the journeys are tried.
+    """
     platform = context.once(deployed)
     if not platform.cluster.capabilities.controls_nodes or context.options.jobs == 1:
         return 1
-    survey = survey_for_drills(platform, None, (), list(paths_of(context.options.journeys, platform.inventory)))
-    planned, _ = _plan(context, platform, survey, _allowed_drills(context.options), running)
-    return count_copies(context, _turns(platform, _of_this_shard(context, planned), _numbered(grouping.predicted)))
+    journey_paths = list(paths_of(context.options.journeys, platform.inventory))
+    survey = survey_for_drills(platform, None, (), journey_paths)
+    whole_plan, _ = _plan(context, platform, survey, _allowed_drills(context.options), running)
+    turns = _turns(platform, _of_this_shard(context, whole_plan), _numbered(grouping.predicted))
+    return count_copies(context, turns)
 
 
 @contextmanager
 def _prepared_for_drills(
     context: Verification, running: Sequence[Workload], journeys: Journeys, grouping: Grouping, schedule: Schedule
 ) -> Iterator[DrillSite | None]:
-    """Fills the schedule, and yields the first copy; None if no drill has a target."""
+    """Plans the drills, opens the ledgers and fills the schedule.
+
+    Yields the first copy of the deployment, ready to be drilled, or None if no drill has a target.
+    """
     platform = context.once(deployed)
     options = context.options
     recorder = platform.recorder.of(ops.SURVIVES)
@@ -150,8 +158,9 @@ def _is_first_shard(options: LiveOptions) -> bool:
 
 
 def _run_tracks(site: DrillSite, copies: Copies, progress: TrackProgress) -> None:
-    """A single track has the main thread, where Ctrl-C reaches it at once."""
+    """Runs the scheduled turns, with a thread for each group on each copy."""
     if len(site.groups) == 1 and not site.schedule.has_copies:
+        # A single track gets the main thread, where Ctrl-C reaches it at once.
         site.run_track(site.platform, partial(tell_between_drills, site.context))
         return
 
@@ -170,29 +179,36 @@ def _run_tracks(site: DrillSite, copies: Copies, progress: TrackProgress) -> Non
 
 
 def _numbered(groups: Sequence[Members]) -> dict[int, Members]:
-    return dict(enumerate(groups, 1 if len(groups) > 1 else 0))
+    """Numbers the drill groups from 1. A single group gets 0, which stands for the whole deployment."""
+    first_number = 1 if len(groups) > 1 else 0
+    return dict(enumerate(groups, first_number))
 
 
 def _turns(platform: Deployed, planned: Sequence[Planned], groups: Mapping[int, Members]) -> list[ScheduledTurn]:
+    """Divides the plan among the groups, and each group's part into numbered turns."""
     turns = []
-    apart = _replicated_programs(platform)
+    replicated = _replicated_programs(platform)
     for group, members in groups.items():
-        own = turns_of(plan_for(members, planned), apart, set(platform.delays))
-        turns += [ScheduledTurn(drill, targets, group, number) for number, (drill, targets) in enumerate(own, 1)]
+        group_turns = turns_of(plan_for(members, planned), replicated, set(platform.delays))
+        for number, (drill, targets) in enumerate(group_turns, 1):
+            turns.append(ScheduledTurn(drill, targets, group, number))
     return turns
 
 
 def _replicated_programs(platform: Deployed) -> set[ObjectId]:
-    return {
-        workload.id
-        for workload in platform.workloads
-        if workload.replicas > 1 and not platform.servers_in(workload) and not platform.has_stand_in(workload)
-    }
+    """The real applications that have several pods: no servers, and no stand-ins."""
+    replicated = set()
+    for workload in platform.workloads:
+        if workload.replicas > 1 and not platform.servers_in(workload) and not platform.has_stand_in(workload):
+            replicated.add(workload.id)
+    return replicated
 
 
 def _of_this_shard(context: Verification, planned: Sequence[Planned]) -> Sequence[Planned]:
     shard = context.options.shard
-    return plan_of_shard(planned, _replicated_programs(context.once(deployed)), shard) if shard else planned
+    if not shard:
+        return planned
+    return plan_of_shard(planned, _replicated_programs(context.once(deployed)), shard)
 
 
 def _names_in(planned: Sequence[Planned]) -> tuple[str, ...]:
@@ -207,35 +223,53 @@ def notes_on_shapes(represented: Representatives, workloads: Sequence[ObjectId])
 
 
 def _record_missing_permissions(platform: Deployed, drills: Sequence[str]) -> None:
+    """Records the work that sim must skip, because the cluster does not allow it."""
     needed: Sequence[Work] = (Activity.LEDGERS, *permissions_of(drills))
     for work in needed:
-        if why := platform.cluster.left_out.get(work):
+        why = platform.cluster.left_out.get(work)
+        if why:
             platform.recorder.of(ops.SURVIVES).leave_out(f"to {work}", why)
 
 
 def _plan(
     context: Verification, platform: Deployed, survey: Survey, drills: Sequence[Drill], running: Sequence[Workload]
 ) -> tuple[list[Planned], Representatives]:
-    """The plan, and the workloads that another stands for.
+    """Plans the drills. Returns the plan, and the workloads in whose place another of the same shape is drilled.
 
-    That takes workloads which sim has deployed: in the user's cluster two of one shape differ in their data. There the
-    servers are asked instead, and the plan keeps only those whose data would survive.
+    One stands for another only if sim has deployed both: in the user's cluster they differ in their data.
     """
     options, scope = context.options, context.scope
     planned = plan(drills, survey, running, options.workloads, scope)
     if not platform.cluster.capabilities.deploys_workloads:
-        skipped = {workload.id for entry in planned for workload, _ in entry.skipped}
-        concerned = skipped | {workload.id for workload in _hit_by(planned)}
-        answered = with_answers(platform, survey, [workload for workload in running if workload.id in concerned])
-        return with_evidence(planned, answered), {}
+        return _safe_for_existing_data(planned, platform, survey, running), {}
     if options.complete:
         return planned, {}
-    in_full = [workload for workload in _hit_by(planned) if not scope or workload.id in scope.drilled]
-    return keep_one_per_shape(planned, survey, representatives(survey, in_full, platform.provided))
+    drilled_in_full = [workload for workload in _hit_by(planned) if not scope or workload.id in scope.drilled]
+    return keep_one_per_shape(planned, survey, representatives(survey, drilled_in_full, platform.provided))
+
+
+def _safe_for_existing_data(
+    planned: Sequence[Planned], platform: Deployed, survey: Survey, running: Sequence[Workload]
+) -> list[Planned]:
+    """Asks the servers in the user's cluster, and keeps in the plan only those whose data would survive."""
+    concerned = _ids_hit_by(planned)
+    for entry in planned:
+        concerned.update(workload.id for workload, _ in entry.skipped)
+    answered = with_answers(platform, survey, [workload for workload in running if workload.id in concerned])
+    return with_evidence(planned, answered)
 
 
 def _hit_by(planned: Sequence[Planned]) -> list[Workload]:
-    return list({target.workload.id: target.workload for entry in planned for target in entry.targets}.values())
+    """The workloads that any drill of the plan targets, each once."""
+    workloads = {}
+    for entry in planned:
+        for target in entry.targets:
+            workloads[target.workload.id] = target.workload
+    return list(workloads.values())
+
+
+def _ids_hit_by(planned: Sequence[Planned]) -> set[ObjectId]:
+    return {workload.id for workload in _hit_by(planned)}
 
 
 def _record_plan(
@@ -257,8 +291,8 @@ def _record_plan(
         for workload, reason in entry.skipped:
             record_skipped(platform, entry.drill, workload, reason)
             skipped.add(workload.id)
-    targeted = {workload.id for workload in _hit_by(planned)} | represented.keys()
-    always_skipped = skipped - targeted - {workload.id for workload in _hit_by(whole_plan)}
+    targeted = _ids_hit_by(planned) | represented.keys()
+    always_skipped = skipped - targeted - _ids_hit_by(whole_plan)
     for note in notes_on_shapes(represented, [workload.id for workload in platform.inventory.workloads]):
         platform.note(note)
     for workload in platform.workloads:
@@ -284,6 +318,4 @@ def _record_plan(
 
 def _drills_of(workload: Workload, planned: Sequence[Planned]) -> tuple[str, ...]:
     """The names of the drills that hit this workload."""
-    return tuple(
-        entry.drill.name for entry in planned if any(target.workload.id == workload.id for target in entry.targets)
-    )
+    return tuple(entry.drill.name for entry in planned if workload.id in _ids_hit_by([entry]))

@@ -1,4 +1,4 @@
-"""The table of steps, and running them: each goes on after a finding, and none ends the others."""
+"""The table of steps, and the loop that runs them. Neither a finding nor an error in one step stops the others."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from dataclasses import replace
 from functools import partial
 
 from sim.errors import SimError
-from sim.result import LIVE_STEPS, Origin, Result, Step, StepRun, unfinished
+from sim.result import LIVE_STEPS, Origin, Result, Step, StepRun, all_results, unfinished
 from sim.verify.context import Verification
 from sim.verify.report.time_spent import RunPhase
 from sim.verify.steps.accepted import accepted
 from sim.verify.steps.results import StepFunction, accounting_step, judged, results_of
 
-# The live steps only write history. They are imported when they run: the servers' drivers would double the time that
-# steps 1 and 2 take to begin.
+# Every step after the first is imported when it runs, so that a run loads the topology's model and the servers'
+# drivers only if it needs them. The live steps return no results: they write history, which is judged afterwards.
 
 
 def _documented(context: Verification) -> Iterable[Result]:
@@ -70,7 +70,9 @@ def run_steps(context: Verification) -> Iterator[StepRun]:
     running = _without_idle_steps(context)
     try:
         yield from _run_and_account(running)
-        yield from (StepRun(step, ()) for step in context.steps if step not in running.steps)
+        for step in context.steps:
+            if step not in running.steps:
+                yield StepRun(step, ())
         context.hooks.after_last_step()
     finally:
         context.state.stopwatch.begin(RunPhase.CLEANUP, "the cluster")
@@ -82,7 +84,10 @@ def run_steps(context: Verification) -> Iterator[StepRun]:
 
 
 def _run_and_account(context: Verification) -> Iterator[StepRun]:
-    """Holds the runs back until the end, when one of them gets the symptoms of all, and the CronJobs' results."""
+    """Runs the steps, and yields their runs only at the end, also after Ctrl-C.
+
+    One of them cannot be final before then: it gets the symptoms of the whole run, and the CronJobs' results.
+    """
     runs: list[StepRun] = []
     try:
         for step in context.steps:
@@ -94,11 +99,12 @@ def _run_and_account(context: Verification) -> Iterator[StepRun]:
 
 
 def _add_account(context: Verification, runs: list[StepRun]) -> None:
+    """Accounts for the symptoms, runs the CronJobs, and replaces the run of the step that reports both."""
     from sim.verify.steps.account import close_account  # noqa: PLC0415
     from sim.verify.steps.cron_jobs import run_cron_jobs  # noqa: PLC0415
 
     def close(_context: Verification) -> Iterable[Result]:
-        results = [result for run in runs for result in run.results]
+        results = all_results(runs)
         close_account(context, results)
         run_cron_jobs(context, results)
         return ()
@@ -107,13 +113,13 @@ def _add_account(context: Verification, runs: list[StepRun]) -> None:
     index = context.steps.index(step)
     context.state.stopwatch.begin(RunPhase.CHECKING, "symptoms")
     earlier = runs[index]
-    for run in _timed_run(
-        step, context, close, [result for result in earlier.results if result.rule == unfinished(step)]
-    ):
+    earlier_errors = [result for result in earlier.results if result.rule == unfinished(step)]
+    for run in _timed_run(step, context, close, earlier_errors):
         runs[index] = replace(run, duration_s=earlier.duration_s + run.duration_s)
 
 
 def _without_idle_steps(context: Verification) -> Verification:
+    """Drops the live steps if ``--since`` has left them nothing to run."""
     if context.scope is None or context.scope.needs_cluster:
         return context
     return replace(context, steps=tuple(step for step in context.steps if step not in LIVE_STEPS))
@@ -126,11 +132,12 @@ def _run_step(step: Step, context: Verification) -> Iterator[StepRun]:
 
 
 def _timed_run(
-    step: Step, context: Verification, work: StepFunction, errors: Sequence[Result] = ()
+    step: Step, context: Verification, work: StepFunction, earlier_errors: Sequence[Result] = ()
 ) -> Iterator[StepRun]:
-    """Yields the step's one run. As a generator it can hand that over after Ctrl-C, and then pass the interrupt on.
+    """Does the work, judges the step's history, and yields exactly one run.
 
-    ``errors``: why earlier work of this step did not finish. What follows from that is not told again.
+    It is a generator so that after Ctrl-C it can hand over the run, and then pass the interrupt on.
+    ``earlier_errors`` say why earlier work of this step did not finish. Later errors follow from them, and are dropped.
     """
     began_s = time.monotonic()
     results: list[Result] = []
@@ -140,8 +147,11 @@ def _timed_run(
         results.append(unfinished(step).unknown("", "Interrupted.", origin=Origin.SIM))
         raise
     finally:
-        results = list(errors) or results
-        from_history = results_of(step, context, partial(judged, step, finished=not results))
+        if earlier_errors:
+            results = list(earlier_errors)
+        # The work of a live step only writes history, so any result of it says that it ended early.
+        is_finished = not results
+        from_history = results_of(step, context, partial(judged, step, finished=is_finished))
         results = [*from_history, *results]
         yield StepRun(step, tuple(results), time.monotonic() - began_s)
     context.hooks.on_results(step, results)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
 from pathlib import PurePosixPath
+from typing import NamedTuple
 
 from sim.facts import Facts
 from sim.manifests.audit.audited import Audited, Data, members
@@ -33,48 +33,85 @@ _OF_THE_PLATFORM = frozenset({"ClusterIssuer", "ClusterSecretStore", "SecretStor
 _ISSUERS = {"cert-manager.io/cluster-issuer": "ClusterIssuer", "cert-manager.io/issuer": "Issuer"}
 
 
-def _references(audited: Audited) -> Iterator[tuple[ObjectId, FieldPath, str, Data]]:
-    for known, data in audited.of(*_REFERENCES):
-        path, kind = _REFERENCES[known.kind]
-        yield known, (*path, "name"), kind, mapping(at(data, *path))
-    for known, data in audited.of("IngressRoute"):
-        for where, route in members(data, (), "spec", "routes"):
-            yield from (
-                (known, path, "Middleware", middleware) for path, middleware in members(route, where, "middlewares")
-            )
-    for known, data in audited.of("Ingress"):
+class _Reference(NamedTuple):
+    """The field at ``path`` of one object names another. ``fields`` has its name, and may have kind and namespace."""
+
+    object_id: ObjectId
+    path: FieldPath
+    default_kind: str
+    fields: Data
+
+
+class _Source(NamedTuple):
+    """One source of an Argo CD Application: where it is written, its fields, and the Application's destination."""
+
+    application: ObjectId
+    path: FieldPath
+    fields: Data
+    destination: Data
+
+
+def _references(audited: Audited) -> Iterator[_Reference]:
+    """Yields each reference to a custom resource."""
+    for object_id, data in audited.of(*_REFERENCES):
+        keys, kind = _REFERENCES[object_id.kind]
+        yield _Reference(object_id, (*keys, "name"), kind, mapping(at(data, *keys)))
+    for object_id, data in audited.of("IngressRoute"):
+        for route_path, route in members(data, (), "spec", "routes"):
+            for path, middleware in members(route, route_path, "middlewares"):
+                yield _Reference(object_id, path, "Middleware", middleware)
+    for object_id, data in audited.of("Ingress"):
         for key, name in labels(at(data, "metadata", "annotations")).items():
             if key in _ISSUERS:
-                yield known, ("metadata", "annotations", key), _ISSUERS[key], {"name": name}
-    for known, data in audited.of("Application"):
-        if at(data, "spec", "project") != "default" and not audited.named("AppProject", at(data, "spec", "project")):
-            yield known, ("spec", "project"), "AppProject", {"name": at(data, "spec", "project")}
+                yield _Reference(object_id, ("metadata", "annotations", key), _ISSUERS[key], {"name": name})
+    for object_id, data in audited.of("Application"):
+        project = at(data, "spec", "project")
+        if project != "default" and not audited.named("AppProject", project):
+            yield _Reference(object_id, ("spec", "project"), "AppProject", {"name": project})
 
 
 def _missing(audited: Audited) -> Iterator[Remark]:
-    for known, path, usual, reference in _references(audited):
-        kind = str(reference.get("kind") or usual)
-        name = reference.get("name")
-        found = audited.named(kind, name)
-        if (kind, name) == _OF_FLUX_BOOTSTRAP or not name or "@" in str(name) or (found and is_cluster_wide(kind)):
-            continue
-        if str(reference.get("namespace") or known.created_in) not in found:
-            other = kind.removeprefix("Cluster") if is_cluster_wide(kind) else f"Cluster{kind}"
-            if audited.named(other, name):
-                facts = Facts.about(name, other, kind)
-                yield Remark(known, f"{name} is a {other}, but the reference asks for a {kind}", path, facts=facts)
-            else:
-                facts = audited.absence_facts(kind, name)
-                is_outside = kind in _OF_THE_PLATFORM and not any(audited.of(kind))
-                message = audited.absence(kind, name)
-                yield Remark(known, message, path, doubtful=not found, expected=is_outside, facts=facts)
+    """Finds references to custom resources, and to the credentials of secret stores, that the manifests lack."""
+    for reference in _references(audited):
+        remark = _check_reference(audited, reference)
+        if remark is not None:
+            yield remark
+    yield from _missing_store_credentials(audited)
+
+
+def _check_reference(audited: Audited, reference: _Reference) -> Remark | None:
+    """Returns a remark if the reference leads nowhere."""
+    object_id, path = reference.object_id, reference.path
+    kind = str(reference.fields.get("kind") or reference.default_kind)
+    name = reference.fields.get("name")
+    # flux bootstrap creates its own source, and Traefik's name@provider is defined outside of the manifests.
+    if not name or (kind, name) == _OF_FLUX_BOOTSTRAP or "@" in str(name):
+        return None
+    namespaces_with_it = audited.named(kind, name)
+    if namespaces_with_it and is_cluster_wide(kind):
+        return None
+    if str(reference.fields.get("namespace") or object_id.created_in) in namespaces_with_it:
+        return None
+    other_kind = kind.removeprefix("Cluster") if is_cluster_wide(kind) else f"Cluster{kind}"
+    if audited.named(other_kind, name):
+        message = f"{name} is a {other_kind}, but the reference asks for a {kind}"
+        return Remark(object_id, message, path, facts=Facts.about(name, other_kind, kind))
+    facts = audited.absence_facts(kind, name)
+    comes_with_the_cluster = kind in _OF_THE_PLATFORM and not any(audited.of(kind))
+    message = audited.absence(kind, name)
+    return Remark(
+        object_id, message, path, doubtful=not namespaces_with_it, expected=comes_with_the_cluster, facts=facts
+    )
+
+
+def _missing_store_credentials(audited: Audited) -> Iterator[Remark]:
     secrets = contents(audited)
-    for known, data in audited.of("SecretStore"):
+    for object_id, data in audited.of("SecretStore"):
         for path, name in _secret_references(at(data, "spec", "provider"), ("spec", "provider")):
-            if (known.created_in, "Secret", name) not in secrets:
+            if (object_id.created_in, "Secret", name) not in secrets:
                 facts = audited.absence_facts("Secret", name)
                 yield Remark(
-                    known,
+                    object_id,
                     f"{audited.absence('Secret', name)}: the store cannot log in",
                     path,
                     doubtful=True,
@@ -92,115 +129,141 @@ def _secret_references(value: Plain, path: FieldPath) -> Iterator[tuple[FieldPat
 
 
 def _owned_twice(audited: Audited) -> Iterator[Remark]:
-    first = {
-        (known.created_in, known.name): known
-        for known, data in audited.of("Secret")
-        if data.get("data") or data.get("stringData")
-    }
-    for known, data in audited.of("ExternalSecret", "Certificate"):
-        path = ("spec", "secretName") if known.kind == "Certificate" else ("spec", "target", "name")
-        name = str(at(data, *path) or known.name)
+    """Finds Secrets that an ExternalSecret or a Certificate creates, and that another object defines too."""
+    owners: dict[tuple[str, str], ObjectId] = {}
+    for object_id, data in audited.of("Secret"):
+        if data.get("data") or data.get("stringData"):
+            owners[object_id.created_in, object_id.name] = object_id
+    for object_id, data in audited.of("ExternalSecret", "Certificate"):
         if at(data, "spec", "target", "creationPolicy") in ("Merge", "None"):
             continue
-        other = first.setdefault((known.created_in, name), known)
-        if other != known:
-            also = "is also written in these manifests" if other.kind == "Secret" else f"is also made by {other}"
-            facts = Facts.about(name, other)
-            yield Remark(
-                known,
-                f"its Secret {name} {also}",
-                path,
-                doubtful=other.kind == "Secret" and known.kind == "Certificate",
-                facts=facts,
-            )
+        is_certificate = object_id.kind == "Certificate"
+        path = ("spec", "secretName") if is_certificate else ("spec", "target", "name")
+        name = str(at(data, *path) or object_id.name)
+        owner = owners.setdefault((object_id.created_in, name), object_id)
+        if owner == object_id:
+            continue
+        is_written = owner.kind == "Secret"
+        conflict = "is also written in these manifests" if is_written else f"is also made by {owner}"
+        message = f"its Secret {name} {conflict}"
+        yield Remark(object_id, message, path, doubtful=is_written and is_certificate, facts=Facts.about(name, owner))
 
 
 def _overlap(audited: Audited) -> Iterator[Remark]:
     """Finds Applications that overlap by their paths. Those that were followed are compared by their objects."""
-    sources = [
-        (known, path, source, mapping(at(data, "spec", "destination")))
-        for known, data in audited.of("Application")
-        for path, source in (
-            (("spec", "source"), mapping(at(data, "spec", "source"))),
-            *members(data, (), "spec", "sources"),
-        )
-        if (source.get("path") or source.get("chart")) and known not in audited.found.beyond.followed
-    ]
-    whole: dict[tuple[str, ...], ObjectId] = {}
+    sources = _unfollowed_sources(audited)
+    yield from _deployed_twice(sources)
+    yield from _inside_a_recursed_folder(sources)
+
+
+def _unfollowed_sources(audited: Audited) -> list[_Source]:
+    """The folders and charts of the Applications whose objects sim has not read."""
+    sources = []
+    for application, data in audited.of("Application"):
+        if application in audited.found.beyond.followed:
+            continue
+        destination = mapping(at(data, "spec", "destination"))
+        single_source = (("spec", "source"), mapping(at(data, "spec", "source")))
+        for path, fields in (single_source, *members(data, (), "spec", "sources")):
+            if fields.get("path") or fields.get("chart"):
+                sources.append(_Source(application, path, fields, destination))
+    return sources
+
+
+def _deployed_twice(sources: Sequence[_Source]) -> Iterator[Remark]:
+    """Finds sources that deploy the same folder, with the same options, to the same namespace."""
+    first_to_deploy: dict[tuple[str, ...], ObjectId] = {}
+    for source in sources:
+        folder = _folder_of(source)
+        options = (_release_name(source), source.fields.get("kustomize"), _file_filters(source))
+        deployment = (*_place(source, folder), str(source.destination.get("namespace")), str(options))
+        first = first_to_deploy.setdefault(deployment, source.application)
+        if first != source.application:
+            message = f"{first} deploys {folder} to the same place"
+            yield Remark(source.application, message, source.path, facts=Facts.about(first, folder))
+
+
+def _inside_a_recursed_folder(sources: Sequence[_Source]) -> Iterator[Remark]:
+    """Finds sources below a folder that another Application deploys with all its subfolders."""
     recursing: dict[tuple[str, ...], ObjectId] = {}
-    for known, path, source, destination in sources:
-        place = _place(source, destination, str(PurePosixPath(str(source.get("path") or source.get("chart")))))
-        directory = mapping(source.get("directory"))
-        filters = directory.get("include"), directory.get("exclude")
-        if directory.get("recurse") and not any(filters):
-            recursing.setdefault(place, known)
-        release = at(source, "helm", "releaseName") or (known.name if source.get("chart") or "helm" in source else "")
-        same = (*place, str(destination.get("namespace")), str((release, source.get("kustomize"), filters)))
-        if whole.setdefault(same, known) != known:
-            facts = Facts.about(whole[same], place[-1])
-            yield Remark(known, f"{whole[same]} deploys {place[-1]} to the same place", path, facts=facts)
-    for known, path, source, destination in sources:
-        for folder in PurePosixPath(str(source.get("path") or "")).parents:
-            outer = recursing.get(_place(source, destination, str(folder)), known)
-            if outer != known:
-                facts = Facts.about(outer, folder, source["path"])
-                yield Remark(
-                    known,
-                    f"{outer} deploys {folder} with all its folders, also {source['path']}",
-                    (*path, "path"),
-                    facts=facts,
-                )
+    for source in sources:
+        if mapping(source.fields.get("directory")).get("recurse") and not any(_file_filters(source)):
+            recursing.setdefault(_place(source, _folder_of(source)), source.application)
+    for source in sources:
+        inner_folder = source.fields.get("path")
+        for folder in PurePosixPath(str(inner_folder or "")).parents:
+            outer = recursing.get(_place(source, str(folder)))
+            if outer is not None and outer != source.application:
+                message = f"{outer} deploys {folder} with all its folders, also {inner_folder}"
+                facts = Facts.about(outer, folder, inner_folder)
+                yield Remark(source.application, message, (*source.path, "path"), facts=facts)
 
 
-def _place(source: Data, destination: Data, folder: str) -> tuple[str, ...]:
-    repository = str(source.get("repoURL")).removesuffix("/").removesuffix(".git")
-    return repository, str(destination.get("server") or destination.get("name")), folder
+def _folder_of(source: _Source) -> str:
+    return str(PurePosixPath(str(source.fields.get("path") or source.fields.get("chart"))))
+
+
+def _file_filters(source: _Source) -> tuple[Plain, Plain]:
+    directory = mapping(source.fields.get("directory"))
+    return directory.get("include"), directory.get("exclude")
+
+
+def _release_name(source: _Source) -> Plain:
+    """The name of the Helm release, which is the Application's by default. Empty for a source that is no chart."""
+    is_chart = source.fields.get("chart") or "helm" in source.fields
+    default = source.application.name if is_chart else ""
+    return at(source.fields, "helm", "releaseName") or default
+
+
+def _place(source: _Source, folder: str) -> tuple[str, ...]:
+    """Identifies a folder of the source's repository on its destination cluster."""
+    repository = str(source.fields.get("repoURL")).removesuffix("/").removesuffix(".git")
+    cluster = str(source.destination.get("server") or source.destination.get("name"))
+    return repository, cluster, folder
 
 
 def _not_permitted(audited: Audited) -> Iterator[Remark]:
-    projects: dict[str, list[Data]] = defaultdict(list)
-    for known, data in audited.of("AppProject"):
-        projects[known.name].append(mapping(data.get("spec")))
-    for known, data in audited.of("Application"):
+    """Finds Applications whose namespace or repository their AppProject does not allow."""
+    projects: dict[str, Data] = {}
+    for object_id, data in audited.of("AppProject"):
+        projects.setdefault(object_id.name, mapping(data.get("spec")))
+    for object_id, data in audited.of("Application"):
         name = str(at(data, "spec", "project"))
+        project = projects.get(name)
+        if project is None:
+            continue
+        if not project and name == "default":  # an empty spec leaves Argo CD's own default project as it is
+            continue
         namespace = at(data, "spec", "destination", "namespace")
+        allowed = [str(at(destination, "namespace") or "") for destination in entries(project.get("destinations"))]
+        if namespace and not _permits(allowed, str(namespace)):
+            message = f"project {name} does not permit namespace {namespace}"
+            yield Remark(object_id, message, ("spec", "destination", "namespace"), facts=Facts.about(name, namespace))
         repository = at(data, "spec", "source", "repoURL")
-        # An empty spec leaves Argo CD's own default project as it is.
-        for project in (project for project in projects[name][:1] if project or name != "default"):
-            namespaces = [
-                str(at(destination, "namespace") or "") for destination in entries(project.get("destinations"))
-            ]
-            if namespace and not _permits(namespaces, str(namespace)):
-                facts = Facts.about(name, namespace)
-                yield Remark(
-                    known,
-                    f"project {name} does not permit namespace {namespace}",
-                    ("spec", "destination", "namespace"),
-                    facts=facts,
-                )
-            if repository and not _permits(texts(project.get("sourceRepos")), str(repository)):
-                facts = Facts.about(name)
-                yield Remark(
-                    known, f"project {name} does not permit its repository", ("spec", "source", "repoURL"), facts=facts
-                )
+        if repository and not _permits(texts(project.get("sourceRepos")), str(repository)):
+            message = f"project {name} does not permit its repository"
+            yield Remark(object_id, message, ("spec", "source", "repoURL"), facts=Facts.about(name))
 
 
 def _permits(patterns: list[str], text: str) -> bool:
-    """Patterns that exclude (``!name``) are left to Argo CD."""
-    plain, *allowed = (pattern.lower().removesuffix("/").removesuffix(".git") for pattern in (text, *patterns))
-    return any(pattern.startswith("!") or fnmatchcase(plain, pattern) for pattern in allowed)
+    """Whether one of the patterns matches. Any that excludes (``!name``) counts as a match: it is left to Argo CD."""
+    for pattern in map(_normalised, patterns):
+        if pattern.startswith("!") or fnmatchcase(_normalised(text), pattern):
+            return True
+    return False
+
+
+def _normalised(url_or_name: str) -> str:
+    return url_or_name.lower().removesuffix("/").removesuffix(".git")
 
 
 def _never_ready(audited: Audited) -> Iterator[Remark]:
-    for known, data in audited.of("RabbitmqCluster"):
+    """Finds RabbitmqClusters whose image cannot pass the operator's startup probe."""
+    for object_id, data in audited.of("RabbitmqCluster"):
         if fails_startup_probe(data):
-            facts = Facts.about(at(data, "spec", "image"))
-            yield Remark(
-                known,
-                f"{at(data, 'spec', 'image')} lacks the path that the operator probes",
-                ("spec", "image"),
-                facts=facts,
-            )
+            image = at(data, "spec", "image")
+            message = f"{image} lacks the path that the operator probes"
+            yield Remark(object_id, message, ("spec", "image"), facts=Facts.about(image))
 
 
 OVERLAP = AuditRule(

@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from itertools import groupby
-from typing import TypedDict
+from typing import NamedTuple, TypedDict
 
 from sim.cluster.probing.http_clients import HttpClient, RequestOutcome, all_answers, answers_of
 from sim.cluster.resources import Object, name_of, uid_of
@@ -44,6 +44,7 @@ _PAUSE_POLL_S = 0.1
 
 
 def outcome_of_answer(answer: RequestOutcome) -> Outcome:
+    """OK below status 400, INDETERMINATE if the program has turned the client away, and else FAILED."""
     if answer.status in TURNED_AWAY:
         return Outcome.INDETERMINATE
     return outcome_of(not answer.failure and answer.status < HTTPStatus.BAD_REQUEST)
@@ -81,69 +82,82 @@ class Routes:
     """Of the limits on sim's clients and requests. Drill groups divide them by their number of ports."""
 
     def leading_to(self, workloads: Sequence[Workload]) -> Routes:
-        own = [route for route in self.all if any(map(route.leads_to, workloads))]
-        return Routes(own, self.queueing, len(_by_port(own)) / len(_by_port(self.all))) if own else Routes()
+        """The routes to these workloads, with their share of the limits."""
+        routes = [route for route in self.all if any(map(route.leads_to, workloads))]
+        if not routes:
+            return Routes()
+        share = len(_by_port(routes)) / len(_by_port(self.all))
+        return Routes(routes, self.queueing, share)
 
 
 def find_routes(platform: Deployed, recorder: Recorder, options: LiveOptions) -> Routes:
-    """Tries each path. One that is not HTTP or answers with an error from the start is left alone. Raises RigError."""
+    """Tries each path, and drops those that are not HTTP or fail from the start. Raises RigError."""
     return usable_routes(platform, recorder, first_answers(platform, reachable_routes(platform, options)))
 
 
 def usable_routes(platform: Deployed, recorder: Recorder, answers: dict[ServicePath, RequestOutcome]) -> Routes:
     """Records each route's answer, and returns those that the drills can request."""
+    good = []
     for route, answer in answers.items():
         is_good = outcome_of_answer(answer) is Outcome.OK
         recorder.record(
             RouteTried(target=str(route.service.id), outcome=outcome_of(is_good), **answer_fields(route, answer))
         )
-    good = [route for route in answers if outcome_of_answer(answers[route]) is Outcome.OK]
-    queueing = [route for group in _by_port(good) if _queues_requests(platform, group, answers) for route in group]
+        if is_good:
+            good.append(route)
+    queueing: list[ServicePath] = []
+    for port_routes in _by_port(good):
+        if _queues_requests(platform, port_routes, answers):
+            queueing += port_routes
     return Routes(all=good, queueing=queueing)
 
 
 def reachable_routes(platform: Deployed, options: LiveOptions) -> list[ServicePath]:
     """The routes whose port is open, has a cluster IP, and leads to no stand-in."""
-    answered = open_ports(platform)
-    return [
-        route
-        for route in routes_of(platform.inventory, platform.programs(), options)
-        if (str(route.service.id), route.port.number) in answered
-        and platform.view.address_of(route.service)
-        and not any(leads_to_a_stand_in(platform, route, workload) for workload in route.service.workloads)
-    ]
+    open_service_ports = open_ports(platform)
+    reachable = []
+    for route in routes_of(platform.inventory, platform.programs(), options):
+        is_open = (str(route.service.id), route.port.number) in open_service_ports
+        if not is_open or not platform.view.address_of(route.service):
+            continue
+        if not any(leads_to_a_stand_in(platform, route, workload) for workload in route.service.workloads):
+            reachable.append(route)
+    return reachable
 
 
 def first_answers(platform: Deployed, routes: Sequence[ServicePath]) -> dict[ServicePath, RequestOutcome]:
-    """The answer of each route, which is asked again for a while after a refusal, a server error or a timeout.
+    """Requests each route, and returns its answer. After a refusal, a server error or a timeout it retries for a while.
 
     kube-proxy follows a Ready pod with a delay, to the program and from there to its servers. And a program that
     is Ready before it has warmed up has the very defect that the drills look for.
     """
     latest: dict[ServicePath, RequestOutcome] = {}
+    pending = list(routes)
     clock, patience = platform.recorder.clock, platform.patience()
     began_s = clock.now_s()
 
-    def unsettled() -> list[ServicePath]:
-        waited_s = clock.now_s() - began_s
-        return [route for route in routes if route not in latest or waited_s < _retry_for_s(latest[route]) * patience]
+    def needs_a_retry(route: ServicePath, waited_s: float) -> bool:
+        return route not in latest or waited_s < _retry_for_s(latest[route]) * patience
 
-    asked = list(routes)
-
-    def are_final() -> bool:
+    def ask_pending() -> bool:
+        """Returns whether all answers are final."""
+        nonlocal pending
         # A program's first answer may take long, so the second counts.
-        answers = ask(platform, [replace(_client(platform, [route]), count=2) for route in asked])
-        latest.update((asked[answer.client], answer) for answer in answers)
-        asked[:] = unsettled()
-        if asked:
-            platform.say(f"waiting until {asked[0].service.id.name} answers GET {asked[0].path}")
-        return not asked
+        clients = [replace(_client(platform, [route]), count=2) for route in pending]
+        for answer in ask(platform, clients):
+            latest[pending[answer.client]] = answer
+        waited_s = clock.now_s() - began_s
+        pending = [route for route in routes if needs_a_retry(route, waited_s)]
+        if pending:
+            platform.say(f"waiting until {pending[0].service.id.name} answers GET {pending[0].path}")
+        return not pending
 
-    poll(are_final, clock, deadline_s=_WARM_UP_TIMEOUT_S * patience, poll_s=1.0)
+    poll(ask_pending, clock, deadline_s=_WARM_UP_TIMEOUT_S * patience, poll_s=1.0)
     return {route: latest[route] for route in routes}
 
 
 def _retry_for_s(answer: RequestOutcome) -> float:
+    """For how long such an answer may still be due to the start, and is worth a retry."""
     if answer.failure == "timeout":
         return _WARM_UP_TIMEOUT_S
     if answer.failure == "refused" or answer.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
@@ -153,40 +167,47 @@ def _retry_for_s(answer: RequestOutcome) -> float:
 
 def await_routing(platform: Deployed, routes: Routes) -> None:
     """Waits until kube-proxy has followed the pods that have just become Ready: a refusal would spoil a baseline."""
-    complete = list(filter(platform.view.is_complete, platform.workloads))
-    pending = [group[0] for group in _by_port(routes.all) if any(map(group[0].leads_to, complete))]
+    complete = [workload for workload in platform.workloads if platform.view.is_complete(workload)]
+    first_of_each_port = [port_routes[0] for port_routes in _by_port(routes.all)]
+    pending = [route for route in first_of_each_port if any(map(route.leads_to, complete))]
 
     def are_routed() -> bool:
+        nonlocal pending
         if pending:
             answers = ask(platform, [_client(platform, [route]) for route in pending])
-            pending[:] = [pending[answer.client] for answer in answers if answer.failure == "refused"]
+            pending = [pending[answer.client] for answer in answers if answer.failure == "refused"]
         return not pending
 
     poll(are_routed, platform.recorder.clock, deadline_s=_ROUTING_TIMEOUT_S, poll_s=_REQUEST_INTERVAL_S)
 
 
 def leads_to_a_stand_in(platform: Deployed, route: ServicePath, workload: Workload) -> bool:
-    listening = (container for container in workload.containers if route.port.target_in(workload) in container.ports)
+    """Whether a stand-in runs in the container that has the route's port."""
+    port = route.port.target_in(workload)
+    listening = [container for container in workload.containers if port in container.ports]
     return any(platform.provided[workload.id][container.name] is None for container in listening)
 
 
 def _queues_requests(
-    platform: Deployed, routes: Sequence[ServicePath], alone: dict[ServicePath, RequestOutcome]
+    platform: Deployed, routes: Sequence[ServicePath], answers_alone: dict[ServicePath, RequestOutcome]
 ) -> bool:
     """Whether the program behind one port answers much more slowly when several clients ask at once.
 
     More clients would then only make its probes wait in the same queue, until the kubelet restarts it.
     """
-    slowest = max(routes, key=lambda route: alone[route].latency_s)
-    if alone[slowest].latency_s * (_EXTRA_CLIENTS + 2) < _QUEUEING_THRESHOLD_S:
+    slowest = max(routes, key=lambda route: answers_alone[route].latency_s)
+    alone_s = answers_alone[slowest].latency_s
+    client_count = _EXTRA_CLIENTS + 2  # every port has two anyway
+    if alone_s * client_count < _QUEUEING_THRESHOLD_S:
         return False
-    together = ask(platform, [replace(_client(platform, [slowest]), count=2)] * (_EXTRA_CLIENTS + 2))
-    return statistics.median(answer.latency_s for answer in together) > max(
-        _QUEUEING_THRESHOLD_S, 2 * alone[slowest].latency_s
-    )
+    client = replace(_client(platform, [slowest]), count=2)
+    answers = ask(platform, [client] * client_count)
+    together_s = statistics.median(answer.latency_s for answer in answers)
+    return together_s > max(_QUEUEING_THRESHOLD_S, 2 * alone_s)
 
 
 def ask(platform: Deployed, clients: Sequence[HttpClient]) -> list[RequestOutcome]:
+    """Runs the clients inside the cluster, and returns all their answers. Raises RigError."""
     platform.cluster.raise_if_stopped()
     return all_answers(platform.relay, _behind_ingress(clients, platform), platform.recorder.clock)
 
@@ -197,6 +218,7 @@ def _behind_ingress(clients: Sequence[HttpClient], platform: Deployed) -> list[H
 
 
 def _by_port(routes: Sequence[ServicePath]) -> list[list[ServicePath]]:
+    """Groups adjacent routes that have the same Service and port."""
     return [list(group) for _, group in groupby(routes, key=lambda route: (route.service.id, route.port))]
 
 
@@ -218,17 +240,20 @@ def ask_pods(
 
     The requests bypass the Service, which would hide one broken pod among several.
     """
-    asked: list[tuple[Workload, Object, list[ServicePath]]] = []
     clients = []
+    targets: list[tuple[Workload, Object, list[ServicePath]]] = []  # one for each client
     for workload, pod in pods:
-        for group in _by_port([route for route in routes if route.leads_to(workload)]):
-            if (address := pod["status"].get("podIP")) and (port := group[0].port.target_in(workload)):
-                asked.append((workload, pod, group))
-                clients.append(HttpClient(address, port, [route.request for route in group], len(group)))
+        workload_routes = [route for route in routes if route.leads_to(workload)]
+        for port_routes in _by_port(workload_routes):
+            address = pod["status"].get("podIP")
+            port = port_routes[0].port.target_in(workload)
+            if address and port:
+                targets.append((workload, pod, port_routes))
+                clients.append(HttpClient(address, port, [route.request for route in port_routes], len(port_routes)))
     answers = []
     for answer in ask(platform, clients):
-        workload, pod, group = asked[answer.client]
-        answers.append((workload, pod, group[answer.request], answer))
+        workload, pod, port_routes = targets[answer.client]
+        answers.append((workload, pod, port_routes[answer.request], answer))
     return answers
 
 
@@ -299,33 +324,49 @@ def requesting(
         yield requests
 
 
+class _WantedClient(NamedTuple):
+    routes: list[ServicePath]
+    keeps_alive: bool
+
+
 def _plan(
     platform: Deployed, routes: Routes, replaced: Collection[Workload]
 ) -> list[tuple[HttpClient, list[ServicePath]]]:
     """The clients of a drill, each with its routes. Their requests are spread evenly over time."""
-    groups = _by_port(routes.all)
-    wanted = [(group, False) for group in groups] + [(group[::-1], True) for group in groups]
+    ports = _by_port(routes.all)
+    wanted = [_WantedClient(port_routes, keeps_alive=False) for port_routes in ports]
+    wanted += [_WantedClient(port_routes[::-1], keeps_alive=True) for port_routes in ports]
     room = max(0, round(_MAX_CLIENTS * routes.share) - len(wanted))
-    wanted += _extra_clients(groups, routes.queueing, replaced)[:room]
+    wanted += _extra_clients(ports, routes.queueing, replaced)[:room]
     every_s = max(_REQUEST_INTERVAL_S, len(wanted) / (MAX_REQUESTS_PER_S * routes.share))
     plan = []
-    for number, (group, keeps_alive) in enumerate(wanted):
-        paced = replace(_client(platform, group), every_s=every_s, count=int(_MAX_CLIENT_DURATION_S / every_s))
-        plan.append((replace(paced, keeps_alive=keeps_alive, after_s=every_s * number / len(wanted)), group))
+    for number, wanted_client in enumerate(wanted):
+        client = replace(
+            _client(platform, wanted_client.routes),
+            every_s=every_s,
+            count=int(_MAX_CLIENT_DURATION_S / every_s),
+            keeps_alive=wanted_client.keeps_alive,
+            after_s=every_s * number / len(wanted),
+        )
+        plan.append((client, wanted_client.routes))
     return plan
 
 
 def _extra_clients(
-    groups: Sequence[list[ServicePath]], queueing: Collection[ServicePath], replaced: Collection[Workload]
-) -> list[tuple[list[ServicePath], bool]]:
-    """The further clients of the ``replaced`` workloads' ports: their routes, and whether they keep a connection."""
-    affected = [group for group in groups if group[0] not in queueing and any(map(group[0].leads_to, replaced))]
+    ports: Sequence[list[ServicePath]], queueing: Collection[ServicePath], replaced: Collection[Workload]
+) -> list[_WantedClient]:
+    """The further clients of the ``replaced`` workloads' ports. The last of each port keeps its connection."""
+    affected = []
+    for port_routes in ports:
+        first = port_routes[0]
+        if first not in queueing and any(map(first.leads_to, replaced)):
+            affected.append(port_routes)
     clients = []
-    for number in range(_EXTRA_CLIENTS):
+    for number in range(_EXTRA_CLIENTS):  # in rounds, so that a limit on the list cuts every port alike
         keeps_alive = number == _EXTRA_CLIENTS - 1
-        for group in affected:
-            without_probes = [route for route in group if not route.probe]
-            clients.append((without_probes or group, keeps_alive))
+        for port_routes in affected:
+            without_probes = [route for route in port_routes if not route.probe]
+            clients.append(_WantedClient(without_probes or port_routes, keeps_alive))
     return clients
 
 
@@ -333,14 +374,16 @@ def _extra_clients(
 def greeting_new_pods(
     platform: Deployed, recorder: Recorder, routes: Sequence[ServicePath], workloads: Sequence[Workload]
 ) -> Iterator[None]:
-    """Asks each new pod as soon as it is Ready. A failure through the Service does not say which pod it came from."""
+    """Requests each new pod directly as soon as it is Ready: a failure through the Service names no pod."""
     routed = [workload for workload in workloads if any(route.leads_to(workload) for route in routes)]
-    known_uids = {uid_of(pod) for workload in routed for pod in platform.view.pods(workload)}
+    seen_uids: set[str] = set()
+    for workload in routed:
+        seen_uids.update(map(uid_of, platform.view.pods(workload)))
 
     def greet(stop: threading.Event) -> None:
         while not stop.wait(0.1):
-            new_pods = _new_ready_pods(platform, routed, known_uids)
-            known_uids.update(uid_of(pod) for _, pod in new_pods)
+            new_pods = _new_ready_pods(platform, routed, seen_uids)
+            seen_uids.update(uid_of(pod) for _, pod in new_pods)
             if new_pods:
                 _record_first_answers(platform, recorder, new_pods, routes)
 
@@ -349,10 +392,12 @@ def greeting_new_pods(
 
 
 def _new_ready_pods(
-    platform: Deployed, workloads: Sequence[Workload], known_uids: Collection[str]
+    platform: Deployed, workloads: Sequence[Workload], seen_uids: Collection[str]
 ) -> list[tuple[Workload, Object]]:
-    ready = ((workload, pod) for workload in workloads for pod in platform.view.ready_pods(workload))
-    return [(workload, pod) for workload, pod in ready if uid_of(pod) not in known_uids]
+    new_pods: list[tuple[Workload, Object]] = []
+    for workload in workloads:
+        new_pods += [(workload, pod) for pod in platform.view.ready_pods(workload) if uid_of(pod) not in seen_uids]
+    return new_pods
 
 
 def _record_first_answers(

@@ -54,7 +54,7 @@ NOT_SHARED = Rule(
 )
 _IF_ONLY_A_CACHE = "Accept this finding if it is only a cache."
 _OF_THE_SERVER = frozenset({"CrashLoopBackOff", "Unhealthy", "NotListening", "NotReady", "NotAnswering"})
-"""The reasons of a pod whose server has run."""
+"""The reasons for which a pod is not Ready although its server's process has started."""
 _NUMBERS = ("acknowledged", "lost", "rpo_ms", "rto_ms")
 
 
@@ -69,23 +69,36 @@ class _Remedy(NamedTuple):
 def judge_ledger(
     workload: DrillSubject, history: Sequence[Observation], drills: Sequence[DrillRun], subjects: Subjects
 ) -> Iterator[Result]:
-    """What each drill did to the server's test writes, or else why that cannot be told."""
+    """Yields what each drill did to the server's test writes, or one result that says why that is not known."""
     server = subjects.servers[workload.target]
     details: Details = {"place": subjects.place(workload.target), "fidelity": workload.fidelity}
-    if obstacle := _judge_not_written(workload, history, details, subjects) or _judge_not_shared(
-        history, details, subjects
-    ):
+    obstacle = _judge_not_written(workload, history, details, subjects)
+    if obstacle is None:
+        obstacle = _judge_not_shared(history, details, subjects)
+    if obstacle is not None:
         yield obstacle
         return
     for drill in drills:
-        findings = drill.durability(server.kind) if drill.took_place and drill.facts.judges_writes else None
-        if findings is None:
-            continue
-        if not findings.failures and (cause := _why_down_without_data(server, drill)):
-            yield _lost_with_its_pods(server, drill, cause, details, subjects)
-        # Any other server that did not come back has a result for that, and needs none for what is therefore not known.
-        elif findings.failures or drill.has_recovered:
-            yield judge_drill(server, drill, findings, details, subjects)
+        result = _judge_writes_after(drill, server, details, subjects)
+        if result is not None:
+            yield result
+
+
+def _judge_writes_after(drill: DrillRun, server: Server, details: Details, subjects: Subjects) -> Result | None:
+    """The result of the test writes in one drill; None if that drill says nothing about them."""
+    if not (drill.took_place and drill.facts.judges_writes):
+        return None
+    findings = drill.durability(server.kind)
+    if findings is None:
+        return None
+    if findings.failures:
+        return judge_drill(server, drill, findings, details, subjects)
+    cause = _why_down_without_data(server, drill)
+    if cause:
+        return _lost_with_its_pods(server, drill, cause, details, subjects)
+    if not drill.has_recovered:  # another rule reports that, which also explains why the writes are not known
+        return None
+    return judge_drill(server, drill, findings, details, subjects)
 
 
 def _why_down_without_data(server: Server, drill: DrillRun) -> NotReady | None:
@@ -98,8 +111,11 @@ def _why_down_without_data(server: Server, drill: DrillRun) -> NotReady | None:
         return None
     if server.workload.replicas == 1 or server.data_path_is_guess or server.store.often_a_cache:
         return None
+    # An emptyDir outlives a container, but not its pod. Without any volume, the data goes with the container.
     came_back_empty = server.has_no_persistent_volume and (drill.facts.replaces_pod or server.data is None)
-    return cause if came_back_empty and drill.outage_s == math.inf else None
+    if came_back_empty and drill.outage_s == math.inf:
+        return cause
+    return None
 
 
 def _lost_with_its_pods(
@@ -123,9 +139,11 @@ def _judge_not_written(
     subject = workload.target
     server = subjects.servers[subject]
     ledger = LedgerOpened.first_in(history)
-    cannot_be_written = not workload.real_server or (ledger is not None and not ledger.is_ok)
-    if cannot_be_written and (predicted := predicted_loss(server, subjects)):
-        return predicted
+    has_refused = ledger is not None and not ledger.is_ok
+    if has_refused or not workload.real_server:
+        predicted = predicted_loss(server, subjects)
+        if predicted:
+            return predicted
     if not workload.real_server:
         message = "Nothing was written: a stand-in ran for its image."
         return WRITES_LOST.unknown(subject, message, **details | ONLY_A_STAND_IN)
@@ -134,17 +152,17 @@ def _judge_not_written(
     if ledger and ledger.outcome is Outcome.INDETERMINATE:
         return judge_not_drilled(server, ledger.message, subjects)
     details = details | {"fix": "Give it an account that other pods may use, in its variables or its configuration."}
+    message = "It accepted no write with the credentials in its manifest."
     refusal = ledger.message if ledger else "not tried"
-    return WRITES_LOST.unknown(
-        subject, "It accepted no write with the credentials in its manifest.", refusal, **details
-    )
+    return WRITES_LOST.unknown(subject, message, refusal, **details)
 
 
 def _judge_not_shared(history: Sequence[Observation], details: Details, subjects: Subjects) -> Result | None:
-    """The result of a server whose pods were not seen to have the same data before the drills."""
-    read = next((read for read in WriteShared.all_in(history) if not read.is_ok), None)
-    if read is None:
+    """The result of a server whose pods were not seen to have the same data before the drills; else None."""
+    failed_reads = [read for read in WriteShared.all_in(history) if not read.is_ok]
+    if not failed_reads:
         return None
+    read = failed_reads[0]
     if read.outcome is Outcome.INDETERMINATE:
         return WRITES_LOST.unknown(read.target, "One of its pods could not be read.", read.message, **details)
     fix = diverging_fix(subjects.inventory, subjects.workloads[read.target])
@@ -201,6 +219,7 @@ def judge_drill(server: Server, drill: DrillRun, findings: Findings, details: De
 
 
 def _lost(server: Server, drill: DrillRun, findings: Findings, details: Details, subjects: Subjects) -> Result:
+    """The failure for writes that were missing, changed or unreadable after the drill."""
     noun, when, numbers = entries_of(server), drill.facts.when, findings.numbers
     remedy = _remedy(server, drill)
     details = details | {
@@ -235,12 +254,14 @@ def _primaries(drill: DrillRun) -> list[str]:
 def lost_with_its_pod(observations: Sequence[Observation], inventory: Inventory) -> set[str]:
     """The servers with one pod that lost writes when it was replaced."""
     histories = by_workload(observations)
-    return {
-        subject
-        for subject, server in Subjects(inventory).servers.items()
-        if server.workload.replicas == 1
-        if any(_lost_by_replacement(server, drill) for drill in drills_in(histories.get(subject, ())))
-    }
+    losing = set()
+    for subject, server in Subjects(inventory).servers.items():
+        if server.workload.replicas != 1:
+            continue
+        drills = drills_in(histories.get(subject, ()))
+        if any(_lost_by_replacement(server, drill) for drill in drills):
+            losing.add(subject)
+    return losing
 
 
 def _lost_by_replacement(server: Server, drill: DrillRun) -> bool:
@@ -271,26 +292,32 @@ def _storage(server: Server) -> str:
 
 
 def _remedy(server: Server, drill: DrillRun) -> _Remedy:
-    data, settings = server.data, server.durability
-    if data and settings.lost_in_crash and (not drill.facts.replaces_pod or data.persistent):
+    """Chooses the fix for lost writes: the first cause that the server's volume, settings or replication explains."""
+    volume, settings = server.data, server.durability
+    # Buffered writes explain the loss only if the volume has outlived the drill.
+    if volume and settings.lost_in_crash and (not drill.facts.replaces_pod or volume.persistent):
         return _Remedy(settings.lost_in_crash.fix, server.container.path, Problem.WRITES_BUFFERED)
-    if data is None or not data.persistent or data.kind == "hostPath":
+    if volume is None or not volume.persistent or volume.kind == "hostPath":
         return _add_a_pvc(server)
     if settings.lost_with_pod:
         return _Remedy(settings.lost_with_pod.fix, server.workload.path)
-    if _has_failed_over(drill) or (server.workload.replicas > 1 and server.store.clustering.election_s):
-        return _Remedy(failover_advice(server, drill)[0], server.container.path)
+    elects_a_primary = server.workload.replicas > 1 and server.store.clustering.election_s
+    if _has_failed_over(drill) or elects_a_primary:
+        fix, _ = failover_advice(server, drill)
+        return _Remedy(fix, server.container.path)
     fix = "Have it sync each write to its volume before it acknowledges it, and never run two pods on that volume."
     return _Remedy(fix, server.container.path)
 
 
 def failover_advice(server: Server, drill: DrillRun) -> tuple[str, list[str]]:
     """The fix for writes that a failover has lost, and the setting behind that as evidence, if it is known."""
-    clustering, recorded = server.store.clustering, Settings.first_in(drill.history)
-    if recorded and (cause := clustering.lost_in_failover(recorded.settings)):
-        why, fix = cause
-        return fix, [why]
-    return clustering.fencing_fix, []
+    clustering = server.store.clustering
+    recorded = Settings.first_in(drill.history)
+    cause = clustering.lost_in_failover(recorded.settings) if recorded else None
+    if not cause:
+        return clustering.fencing_fix, []
+    why, fix = cause
+    return fix, [why]
 
 
 def _has_failed_over(drill: DrillRun) -> bool:
@@ -303,8 +330,11 @@ def _add_a_pvc(server: Server) -> _Remedy:
 
 
 def _data_volume_field(server: Server) -> FieldPath:
+    """The field to edit for a PVC: the data directory's volume, or the container's mounts if it has none."""
     if server.data is None:
         return *server.container.path, "volumeMounts"
-    volumes = (*server.workload.path, "volumes")
+    volumes_field = (*server.workload.path, "volumes")
     names = [at(volume, "name") for volume in entries(server.workload.spec.get("volumes"))]
-    return (*volumes, names.index(server.data.volume)) if server.data.volume in names else volumes
+    if server.data.volume in names:
+        return *volumes_field, names.index(server.data.volume)
+    return volumes_field
