@@ -26,6 +26,7 @@ from tests.bench import (
     resets,
     restoring,
     services,
+    short_commands,
     start_up,
     tracing,
 )
@@ -46,6 +47,7 @@ from tests.bench.manifests import (
 from tests.bench.mistakes import command as mistakes
 
 _KINDS = ("initialising", "golden")
+_SHORT_COMMANDS = (short_commands.WITHOUT_A_STACK, short_commands.ON_A_STACK)
 _WITHOUT_ENGINE = {
     "audit": auditing.measure,
     "causes": causes.measure,
@@ -87,6 +89,9 @@ def _against(options: argparse.Namespace) -> None:
     if options.work == "blank":
         blank.measure(options.against, options.reports)
         return
+    if options.work in _SHORT_COMMANDS:
+        short_commands.measure(options.against, options.work, options.pairs, options.reports)
+        return
     folder, arguments, *patch = options.tree or ("", "")
     tree = release.Tree(Path(folder), shlex.split(arguments), *map(Path, patch)) if options.tree else None
     release.measure(options.against, options.work, tree, options.pairs, options.reports)
@@ -104,7 +109,10 @@ def _parse_options() -> argparse.Namespace:
         "--against", nargs="?", const=release.RELEASED, metavar="COMMIT", help="only compare with an earlier commit"
     )
     parser.add_argument(
-        "--work", choices=(*release.TARGETS, "blank"), default="main-job", help="what --against compares"
+        "--work",
+        choices=(*release.TARGETS, "blank", *_SHORT_COMMANDS),
+        default="main-job",
+        help="what --against compares",
     )
     parser.add_argument("--tree", nargs="+", help="FOLDER ARGUMENTS [PATCH], for --work verify or applications")
     own_options = mistakes.add_options(parser)
