@@ -2,20 +2,21 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from functools import partial
 from pathlib import Path
 
 from sim.errors import BadInput
 from sim.manifests.read.documents import Parsed, Prepare, parse_objects
 from sim.manifests.read.files import MAX_FILE_BYTES
-from sim.manifests.read.manifest_set import FieldPath, Location, Manifest, ManifestSet
+from sim.manifests.read.manifest_set import FieldPath, Location, Manifest, ManifestSet, PipedSource
 from sim.manifests.read.paths import failure_of
-from sim.manifests.read.piped_releases import sources_in
 from sim.manifests.read.repository import Repository
 from sim.manifests.read.templates import SOURCE, Templates
 from sim.support.decoding import UndecodableError, decode_text
-from sim.support.plain import at
+from sim.support.plain import at, labels
 
+_RELEASE_LABELS = ("app.kubernetes.io/instance", "release")
 STANDARD_INPUT = "<stdin>"
 
 
@@ -83,3 +84,29 @@ def read_stream(name: str, text: str, repository: Repository, base: Path, prepar
         if not _is_only_a_test(document)
     ]
     return ManifestSet([stream], manifests, [failure_of(stream, error, is_named=True) for error in parsed.errors])
+
+
+def sources_in(pipe: str, documents: Sequence[Parsed]) -> Iterator[PipedSource | None]:
+    """Yields the source of each document; None where Helm has named none.
+
+    Helm prints a release's objects of one template and kind together, and its hooks after them. So another release
+    begins with another chart, or where such a group comes again.
+    """
+    number = 0
+    chart = ""
+    groups: list[tuple[str, str, bool]] = []
+    for document in documents:
+        source = SOURCE.search(document.text)
+        if source is None:
+            yield None
+            continue
+        is_hook = bool(at(document.data, "metadata", "annotations", "helm.sh/hook"))
+        group = source["template"], document.id.kind, is_hook
+        if source["chart"] != chart or (group in groups and group != groups[-1]):
+            number += 1
+            chart = source["chart"]
+            groups = []
+        groups.append(group)
+        own_labels = labels(at(document.data, "metadata", "labels"))
+        release = next((own_labels[key] for key in _RELEASE_LABELS if key in own_labels), "")
+        yield PipedSource(rendering=(pipe, number), chart=chart, template=source["template"], release=release)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+import re
+from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
@@ -10,9 +11,11 @@ from typing import TypeVar
 from sim.errors import SimError
 from sim.history import History, Outcome
 from sim.manifests.discover.inventory import Inventory
-from sim.manifests.discover.model import Server
+from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.successors import Succession, successions
+from sim.servers.discovered.container import text_of
 from sim.support.object_id import ObjectId
+from sim.support.plain import at, entries
 from sim.verify.checks.predicted.upgrade import data_move
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
@@ -20,13 +23,17 @@ from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.events import operations as ops
 from sim.verify.events.servers import Write
-from sim.verify.events.upgrade import DataRead, KeptData
+from sim.verify.events.upgrade import DataRead, KeptData, StartChange
 from sim.verify.observers.servers.ledgers import try_ledger, why_not_written
 from sim.verify.upgrade import data
 from sim.verify.upgrade.logins import accounts_in_use, accounts_of, try_accounts, untried_login
-from sim.verify.upgrade.start_changes import start_changes
 from sim.verify.upgrade.transition import Transition
 
+_DELETES = re.compile(
+    r"^[^#\n]*?(\brm\s+-\w*[rR].*|\brm\s.*\*.*|\s-delete\b|\bmkfs\b.*"
+    r"|(?i:\bdrop\s+(?:database|schema|table)\b.*|\bflush(?:all|db)\b)|\brabbitmqctl\s+(?:force_)?reset)",
+    re.MULTILINE,
+)
 _MAX_PARALLEL_TASKS = 16
 _T = TypeVar("_T")
 
@@ -192,3 +199,26 @@ def _writable_servers(platform: Deployed) -> list[Server]:
     running = {workload.id for workload in platform.running()}
     servers = (server for server in platform.real_servers() if server.workload.id in running)
     return [server for server in servers if not why_not_written(platform, server)]
+
+
+def start_changes(old: Workload, new: Workload) -> tuple[StartChange, ...]:
+    """Names each command and script that is new or differs. It quotes none, since one may hold a password."""
+    before = dict(_commands_and_scripts(old))
+    old_deletions = set(_DELETES.findall("\n".join(before.values())))
+    return tuple(
+        StartChange(what=what, deletes=not old_deletions.issuperset(_DELETES.findall(text)))
+        for what, text in _commands_and_scripts(new)
+        if text != before.get(what, "")
+    )
+
+
+def _commands_and_scripts(workload: Workload) -> Iterator[tuple[str, str]]:
+    for container in workload.containers:
+        of_container = f"of {'init container' if container.init else 'container'} {container.name}"
+        hook = " ".join(map(str, entries(at(container.spec, "lifecycle", "postStart", "exec", "command"))))
+        yield f"the command {of_container}", container.command_line
+        yield f"the postStart hook {of_container}", hook
+        for path, file in container.files.items():
+            if path in container.command_line or path in hook:
+                source = f" ({file.source.kind} {file.source.name})" if file.source else ""
+                yield f"{path}{source}", text_of(file)

@@ -9,7 +9,7 @@ import pytest
 from sim.verify.causes.tracer import Tracer
 from sim.verify.checks.rules import rules_by_name
 from sim.verify.events import operations as ops
-from sim.verify.upgrade.start_changes import start_changes
+from sim.verify.upgrade.servers import start_changes
 from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, made, seen, service
 from tests.unit.verify.checks.upgrade_helpers import judged, read
 from tests.unit.verify.upgrade.cluster import ANSWERS_500
