@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 
-from sim.facts import Facts
+from sim.facts import NO_FACTS, Facts
 from sim.result import Result
 from sim.support.redaction import GATE
 
@@ -33,6 +33,8 @@ def _redacted_facts(result: Result, redacted_message: str) -> Facts:
 
     It may be only a part of a secret, such as the host in ``host:port``, which no search for the whole value finds.
     """
+    if result.facts is NO_FACTS:  # as for most results that pass
+        return NO_FACTS
     replacements = {}
     for text in result.facts.texts:
         is_hidden = text in result.message and text not in redacted_message

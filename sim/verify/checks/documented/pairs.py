@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -12,12 +11,9 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.discovered.container import Container, parse_image, text_of
 from sim.servers.discovered.store import TopologySection
-from sim.servers.stores import STORES
 from sim.support.object_id import ObjectId
+from sim.verify.checks.documented.name_words import words_of
 
-_GENERIC = frozenset({"service", "svc", "app", "server", "deployment", "db", "database", "cluster"}) | {
-    store.name for store in STORES.values() if store.section is TopologySection.DATABASE
-}
 _NAMING_LABELS = ("app.kubernetes.io/name", "app", "service", "name", "app.kubernetes.io/component")
 _MIN_LIKENESS = 0.5
 _MIN_PARTS_FOR_COMMON_WORD = 4
@@ -153,12 +149,6 @@ def _naming_texts(part: RunningWorkload) -> list[str]:
     database = part.server.credentials.database if part.server else None
     labels = (part.workload.labels.get(key, "") for key in _NAMING_LABELS)
     return [part.workload.name, *labels, text_of(database) if database else parse_image(part.container.image).name]
-
-
-def words_of(name: str) -> frozenset[str]:
-    """The stems of the words in a name, without generic ones such as ``service``."""
-    words = (word for word in re.split(r"[^a-z0-9]+", name.lower()) if word and word not in _GENERIC)
-    return frozenset(re.sub(r"(?:ies|es|[esy])$", "", word) or word for word in words)  # order, orders; delivery, -ies
 
 
 def _likeness(first: frozenset[str], second: frozenset[str]) -> float:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.topology.outline import Outline
-from sim.verify.checks.documented.pairs import words_of
+from sim.verify.checks.documented.name_words import words_of
 
 
 def resembles(inventory: Inventory, outline: Outline) -> bool:
