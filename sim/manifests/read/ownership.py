@@ -8,7 +8,6 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from sim.manifests.read.chart_dependencies import is_downloaded_dependency
 from sim.manifests.read.chart_values import document_of, text_of
 from sim.manifests.read.repository import CHART_FILE, Repository
 from sim.support.plain import mapping
@@ -45,7 +44,12 @@ def why_copied(file: Path) -> str:
     for folder in folders:
         if folder.name in _VENDOR_FOLDERS or any((folder / mark).exists() for mark in _VENDOR_MARKS):
             return f"{file.name} is vendored in {folder.name}/"
-    if (chart := chart_of(file)) and is_downloaded_dependency(chart):
+    chart = chart_of(file)
+    if chart is None:
+        return ""
+    from sim.manifests.read.chart_dependencies import is_downloaded_dependency  # noqa: PLC0415 - only for a chart
+
+    if is_downloaded_dependency(chart):
         return f"{file.name} is part of the downloaded chart {chart.name}"
     return ""
 

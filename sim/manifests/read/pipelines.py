@@ -87,6 +87,8 @@ class ImageTagging:
         """Whether Skaffold or Tilt builds the image, or ``set image`` of kubectl or kustomize replaces it."""
         built, commands = self._built_and_commands
         repository = parse_image(image).repository
+        if not commands:  # compiling a pattern for each workload is slow
+            return repository in built
         is_named = re.compile(rf"(?:deploy\w*|cronjob|statefulset)/{re.escape(workload)}\s|{re.escape(repository)}[=:]")
         return repository in built or any(map(is_named.search, commands))
 

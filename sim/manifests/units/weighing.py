@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cache, cached_property
 from pathlib import Path
 
 from sim.manifests.discover.connections.spelling import misspelling_of
@@ -88,7 +88,7 @@ class _Surroundings:
             yield "expected: the README calls this a sample application"
         if rule in _ABOUT_DESIGN and (manifest.file or manifest.part) in self._add_ons:
             yield "expected: it is part of an operator or another add-on"
-        if rule in _ABOUT_DESIGN | _ABOUT_VALUES and (why := why_copied(manifest.locate().file)):
+        if rule in _ABOUT_DESIGN | _ABOUT_VALUES and (why := self._why_copied(manifest.locate().file)):
             yield f"expected: {why}"
         if rule == "image-not-pinned" and self._tagging.sets_tag(warning.facts.values[0], manifest.id.name):
             yield "expected: a script of the repository sets its tag"
@@ -100,6 +100,11 @@ class _Surroundings:
     @cached_property
     def _manifests(self) -> Mapping[str, Manifest]:
         return {str(object_id): manifest for object_id, manifest in self.unit.manifests.manifests.items()}
+
+    @cached_property
+    def _why_copied(self) -> Callable[[Path], str]:
+        """Asks the file system once for each file, however many warnings are about it."""
+        return cache(why_copied)
 
     @cached_property
     def _root(self) -> Path:
