@@ -15,7 +15,8 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.units.finding import Unit
 from sim.result import Replacement, Result, Step, has_live_step
-from sim.verify.events.operations import CRON_JOBS, FIRST_COPY
+from sim.verify.events.copies import FIRST_COPY
+from sim.verify.events.operations import CRON_JOBS
 from sim.verify.options import LiveOptions
 from sim.verify.report.pictures.nodes import TargetPicture
 from sim.verify.scope import Scope

@@ -42,7 +42,7 @@ from sim.verify.deployment.reuse import Earlier, mark_inputs
 from sim.verify.deployment.service_ports import try_services
 from sim.verify.deployment.startup import Startup
 from sim.verify.events import operations as ops
-from sim.verify.events.operations import FIRST_COPY
+from sim.verify.events.copies import FIRST_COPY
 from sim.verify.report.time_spent import RunPhase
 from sim.verify.saved.inventory import Places, reduced
 

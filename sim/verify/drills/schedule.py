@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 
 from sim.support.object_id import ObjectId
 from sim.verify.drills.drill import Drill, DrillTarget
+from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.event import TrackId
-from sim.verify.events.operations import FIRST_COPY
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.drills.schedule import Schedule
+from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.event import TrackId
-from sim.verify.events.operations import FIRST_COPY
 from sim.verify.report.time_spent import RunPhase, track_name
 from sim.verify.stopwatch import Stopwatch
 

@@ -17,9 +17,9 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.drills.drill import DrillTarget
 from sim.verify.drills.runner import DrillRunner, UnsteadyError
 from sim.verify.drills.schedule import Losses, Schedule, ScheduledTurn
+from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.drills import DroppedOut, Healing
 from sim.verify.events.event import track_of
-from sim.verify.events.operations import FIRST_COPY
 from sim.verify.observers.attempts import DrillAttempts
 from sim.verify.report.time_spent import RunPhase
 

@@ -16,7 +16,7 @@ from typing import Any, ClassVar, NamedTuple, Self
 import msgspec
 
 from sim.history import Observation, Outcome
-from sim.verify.events.operations import FIRST_COPY
+from sim.verify.events.copies import FIRST_COPY
 
 _IsRecorded = Callable[[Observation], bool]
 _Redact = Callable[[str], str]

@@ -101,6 +101,3 @@ ON_EMPTY_VOLUMES, BEFORE, AFTER = "on-empty-volumes", "before", "after"
 
 STRANGER = "a pod of another namespace"
 """The source of probes from sim's own pod."""
-
-FIRST_COPY = 1
-"""The number of the first copy of a deployment, which every run has."""

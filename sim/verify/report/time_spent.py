@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from sim.support.wording import counted
-from sim.verify.events.operations import FIRST_COPY
+from sim.verify.events.copies import FIRST_COPY
 
 
 class RunPhase(StrEnum):

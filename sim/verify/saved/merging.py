@@ -18,9 +18,9 @@ from sim.verify.checks.judge import VerifyEvidence
 from sim.verify.checks.outcome import counted_status, no_evidence
 from sim.verify.checks.survives.attempts import is_worse_failure
 from sim.verify.events import operations as ops
+from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.drills import DrillsPlanned, DrillSubject
 from sim.verify.events.event import COPY, copy_of
-from sim.verify.events.operations import FIRST_COPY
 from sim.verify.report.model import Report, Shards
 from sim.verify.report.time_spent import PhaseSpan
 from sim.verify.saved.folder import judged_again, read_folder

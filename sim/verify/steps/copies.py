@@ -25,8 +25,8 @@ from sim.verify.drills.schedule import Schedule, ScheduledTurn, longest_group_s
 from sim.verify.drills.side_by_side import TrackProgress, run_side_by_side
 from sim.verify.drills.track import Trust
 from sim.verify.events import operations as ops
+from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.event import TrackId
-from sim.verify.events.operations import FIRST_COPY
 from sim.verify.events.start import Start
 from sim.verify.observers.http.http_requests import first_answers, usable_routes
 from sim.verify.observers.journeys.observer import Journeys

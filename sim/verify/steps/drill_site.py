@@ -25,8 +25,8 @@ from sim.verify.drills.side_by_side import TrackProgress
 from sim.verify.drills.survey import Survey
 from sim.verify.drills.track import Track, Trust
 from sim.verify.events import operations as ops
+from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.event import TrackId
-from sim.verify.events.operations import FIRST_COPY
 from sim.verify.observers.attempts import DrillAttempts
 from sim.verify.observers.clients import needs_of, observing
 from sim.verify.observers.http.http_requests import Routes

@@ -9,9 +9,9 @@ from sim.history import ATTEMPT_MARK, Observation
 from sim.support.contention import MOST_ATTEMPTS
 from sim.verify.checks.survives.attempts import belongs_to, is_a_drill, part_of
 from sim.verify.events import operations as ops
+from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.drills import AttemptEnd, DrillsPlanned
 from sim.verify.events.event import copy_of
-from sim.verify.events.operations import FIRST_COPY
 
 _AROUND_DRILLS = frozenset({ATTEMPT_MARK, ops.DROPPED_OUT, ops.POD, ops.JOURNEY_WRITE})
 """What a further copy adds to step 5's own part. The rest of that part repeats what the first copy has shown."""

@@ -21,9 +21,9 @@ from sim.verify.checks.survives.copies import by_copy
 from sim.verify.checks.symptoms.attribution import Attribution, ExplainingResults, Explanation
 from sim.verify.checks.symptoms.requests import failed_requests
 from sim.verify.checks.symptoms.rules import CRASHES, EXPLAINED, POD_FAILS, PROBE_FAILS, REQUESTS_FAIL, WARNING_PERSISTS
+from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.drills import TurnEnd
 from sim.verify.events.event import copy_of
-from sim.verify.events.operations import FIRST_COPY
 from sim.verify.events.symptoms import OOM_KILLED, QUIET_DURATION_S, Symptom, SymptomKind, WatchEnded
 
 _RULES = {
