@@ -109,6 +109,8 @@ class Sources:
         if not self.project_file or not self.project_file.is_file():
             return {}
         project = read_project(self.project_file)
+        if project is None:
+            return {}
         return {name: self._of_deployment(deployment, project) for name, deployment in project.deployments.items()}
 
     def moved(self, new_place: Callable[[Path], Path]) -> Sources:

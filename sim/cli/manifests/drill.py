@@ -143,7 +143,7 @@ def _verify_live(stack: ManifestStack, sources: Sources, drill: Drill, options: 
         hooks = Hooks(on_progress=progress, attach=attach, on_observation=see)
         context = verification_of(sources, sources.read(), Step.SURVIVES, options, hooks, folder)
         with closing(view):
-            return verify(context, request, tell=lambda _so_far: None)
+            return verify(context, request, on_report=lambda _so_far: None)
 
 
 def _as_shown(observation: Observation, *, of_journeys: bool) -> Observation | None:
