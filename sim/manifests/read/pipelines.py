@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from sim.manifests.read.chart_values import document_of, text_of
+from sim.manifests.read.chart_values import document_of, line_at, text_of
 from sim.manifests.read.manifest_set import Location
 from sim.manifests.read.repository import Repository
 from sim.servers.discovered.container import parse_image
@@ -62,10 +62,6 @@ def left_empty(chart: Path, values_files: Sequence[Path], failure: Location) -> 
     return sorted(empty.intersection(name for text in scripts if "--set" in text for name in _ASSIGNED.findall(text)))
 
 
-def line_at(place: Location) -> str:
-    return "".join(text_of(place.file).split("\n")[place.line - 1 : place.line])
-
-
 def _values_by_name(chart: Path, values_files: Sequence[Path]) -> dict[str, Plain]:
     values: dict[str, Plain] = {}
     for file in (chart / "values.yaml", *values_files):
@@ -91,6 +87,8 @@ class ImageTagging:
         """Whether Skaffold or Tilt builds the image, or ``set image`` of kubectl or kustomize replaces it."""
         built, commands = self._built_and_commands
         repository = parse_image(image).repository
+        if not commands:  # compiling a pattern for each workload is slow
+            return repository in built
         is_named = re.compile(rf"(?:deploy\w*|cronjob|statefulset)/{re.escape(workload)}\s|{re.escape(repository)}[=:]")
         return repository in built or any(map(is_named.search, commands))
 

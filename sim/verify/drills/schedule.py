@@ -9,7 +9,8 @@ from dataclasses import dataclass, field
 
 from sim.support.object_id import ObjectId
 from sim.verify.drills.drill import Drill, DrillTarget
-from sim.verify.events.event import FIRST_COPY, TrackId
+from sim.verify.events.copies import FIRST_COPY
+from sim.verify.events.event import TrackId
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -9,8 +9,8 @@ from sim.checks.ledger import Ledger, balance
 from sim.history import Outcome
 from sim.servers.discovered.usage import LocationRole
 from sim.verify.events import operations as ops
+from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.drills import TurnEnd
-from sim.verify.events.event import FIRST_COPY
 from sim.verify.events.journeys import DataPlace, JourneyCounted, JourneyTried, JourneyWrite, Tally
 
 
