@@ -9,9 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Annotated, Literal, Protocol
-
-from pydantic import Field
+from typing import Literal, Protocol
 
 from sim.clock import SystemClock
 from sim.errors import RigError, SimError
@@ -124,7 +122,7 @@ class ActiveFault:
 
     fault: str
     targets: tuple[str, ...]
-    undo_steps: Annotated[tuple[UndoStep, ...], Field(alias="remedies")]  # the key in files of earlier versions
+    undo_steps: tuple[UndoStep, ...]
     began_at: str
     by_hand: bool = False
     options: str = ""

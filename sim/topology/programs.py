@@ -11,8 +11,6 @@ from sim.topology.program import Readiness
 REFERENCE = re.compile(r"\$\{([^{}]*)\}")
 """In a value of ``env``. Any other dollar sign is text."""
 SECRET = "secret."  # noqa: S105 - how a reference to one begins
-ENDPOINT_HOST = "AWS_ENDPOINT_HOST"
-"""``host:port`` of the object store, for clients that take no URL."""
 GATEWAY_KEY = "gateway"
 
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 
 from sim.documented.servers.kinds import OWN_SOFTWARE
-from sim.documented.servers.service.plan import COMPONENT, given_images
+from sim.documented.servers.service.kind import COMPONENT
+from sim.documented.servers.service.plan import given_images
 from sim.topology.model import Topology
 from sim.topology.resolved_image import ResolvedImage
 from sim.topology.software import component_images, software_of

@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 
 from sim.checks import operations as ops
 from sim.checks.findings import first_and_count
-from sim.documented.servers.kinds import added_policies
 from sim.documented.servers.object_store.plan import metrics_endpoint
+from sim.documented.servers.planner import added_policies
 from sim.documented.topology.plan.policies import documented_policies
 from sim.history import Observation, only
 from sim.policies.objects import Direction, NetworkPolicy, Pod, PolicyCluster, Protocol, one_way

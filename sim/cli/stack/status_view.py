@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from sim.cli.stack.welcome import welcome
-from sim.documented.record import plain
 from sim.documented.servers.rabbitmq.balanced import balancer_ports
+from sim.stacks.saved import active_faults, state
 from sim.stacks.server_rows import ServerRow
 from sim.support.gated_output import unredacted
 from sim.support.wrapping import wrapped
@@ -33,10 +34,10 @@ def status_document(stack: StackState, rows: tuple[ServerRow, ...], *, stopped: 
         "environment": stack.plan.environment,
         "namespace": stack.plan.namespace,
         "created_at": stack.created_at,
-        "servers": plain(rows),
+        "servers": [asdict(row) for row in rows],
         "rabbitmq_ports": balancer_ports(stack.plan),
         "next": welcome(stack.id, stack.plan, rows).document(),
-        "departures": plain(stack.plan.departures),
+        "departures": [asdict(departure) for departure in stack.plan.departures],
     }
 
 
@@ -47,9 +48,9 @@ def server_lines(stack: StackState, rows: tuple[ServerRow, ...], *, addresses: b
     for row in rows:
         ports = " ".join(f"{name}={port}" for name, port in row.ports.items())
         mark = {"ready": "✓", "starting": "…"}.get(row.state, "✗")
-        state = "" if row.state == "ready" else f"{row.state} "
+        trouble = "" if row.state == "ready" else f"{row.state} "
         place = f"{row.address} {ports}" if addresses else ports
-        line = f"{mark} {FIDELITY_MARKS[row.fidelity]} {row.name:<{width}}  {state}{place}"
+        line = f"{mark} {FIDELITY_MARKS[row.fidelity]} {row.name:<{width}}  {trouble}{place}"
         lines.append(wrapped(line, "", " " * (width + 6)))
     count = len(stack.plan.departures)
     ways = "1 way" if count == 1 else f"{count} ways"
@@ -78,9 +79,6 @@ def print_status(stack: StackState, rows: tuple[ServerRow, ...], *, hints: list[
 
 def fault_warnings(stack_id: str) -> list[str]:
     """Active faults and an interrupted reset, each with the command that ends it."""
-    from sim.stacks.saved import active_faults  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.stacks.saved.freshness import is_half_reset  # noqa: PLC0415
-
     heal = f"sim fault heal --all --stack {stack_id}"
     lines = [
         f"A local process stands in for {', '.join(fault.targets)} (sim dev). End it with Ctrl-C, or: {heal}"
@@ -88,7 +86,7 @@ def fault_warnings(stack_id: str) -> list[str]:
         else f"Active fault: {fault.fault} of {', '.join(fault.targets)}. Heal it: {heal}"
         for fault in active_faults.load(stack_id)
     ]
-    if is_half_reset(stack_id):
+    if state.reset_marker(stack_id).exists():
         lines.append(f"Reset was interrupted. Run: sim reset --stack {stack_id}")
     return lines
 

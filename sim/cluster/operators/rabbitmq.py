@@ -29,7 +29,8 @@ from sim.cluster.operators.reconciling import Reconciled, Reconciler
 from sim.cluster.resources import CONFIG_MAPS, PODS, SECRETS, SERVICES, STATEFUL_SETS, Object, name_of, namespace_of
 from sim.cluster.streams import execute
 from sim.errors import Refused
-from sim.servers.rabbitmq.cluster_operator import HUNG_IMPORT, LEGACY_PROBE, fails_startup_probe
+from sim.servers.rabbitmq.cluster_operator import LEGACY_PROBE, fails_startup_probe
+from sim.servers.rabbitmq.start_logs import HUNG_IMPORT
 from sim.stacks.saved.secrets import generate
 
 _NEVER_READY = (

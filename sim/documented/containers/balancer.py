@@ -13,8 +13,9 @@ import docker
 from docker.errors import DockerException
 
 from sim.clock import Clock
+from sim.documented.containers.stack_network import balancer_address
 from sim.documented.servers.planning.fixed_ports import fixed_ports
-from sim.documented.servers.rabbitmq.balanced import BALANCED_PORTS, balancer_address, balancer_ports, with_balancer
+from sim.documented.servers.rabbitmq.balanced import BALANCED_PORTS, balancer_ports, with_balancer
 from sim.documented.servers.readiness import HTTP_HELLO, greeting, is_http
 from sim.engine import labels
 from sim.engine.connection import engine_message

@@ -11,8 +11,8 @@ from datetime import UTC, datetime
 import docker
 
 from sim.documented.containers.pod.bare_pods import BarePodBuilder
-from sim.documented.servers.rabbitmq.balanced import balancer_address, balancer_ports
-from sim.documented.topology.plan.draft import FIRST_FREE_HOST
+from sim.documented.servers.rabbitmq.balanced import balancer_ports
+from sim.documented.topology.plan.draft import FIRST_FREE_HOST, FIRST_POD_HOST
 from sim.engine import labels
 from sim.policies.denials import Denial
 from sim.policies.objects import Pod, PolicyCluster
@@ -175,3 +175,8 @@ def _cluster(plan: Plan) -> PolicyCluster:
     if not balancer_ports(plan):
         return cluster
     return replace(cluster, node_addresses=(*cluster.node_addresses, balancer_address(plan)))
+
+
+def balancer_address(plan: Plan) -> str:
+    """The address of RabbitMQ's load balancer on the pod network: the last one before those of the pods."""
+    return str(ipaddress.ip_network(plan.subnet)[FIRST_POD_HOST - 1])

@@ -11,7 +11,7 @@ from sim.manifests.discover.connections.addresses import URL, addresses_in
 from sim.manifests.discover.connections.hosts import hosts_in
 from sim.servers.discovered.store import TopologySection
 from sim.support.redaction import GATE
-from sim.topology.programs import ENDPOINT_HOST
+from sim.topology.plan.model import ENDPOINT_HOST
 
 _MYSQL, _RABBITMQ, _REDIS, _STORE = (
     TopologySection.DATABASE,

@@ -7,7 +7,7 @@ import shlex
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from sim.documented.servers.service.plan import COMPONENT
+from sim.documented.servers.service.kind import COMPONENT
 from sim.documented.topology.plan.access import bucket_users
 from sim.servers.object_store.policies import NONCURRENT_RULE, own_bucket, public_read
 from sim.topology.model import Topology

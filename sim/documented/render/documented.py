@@ -6,7 +6,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from sim.documented.servers.kinds import OWN_SOFTWARE
-from sim.documented.servers.service.plan import COMPONENT, given_images
+from sim.documented.servers.service.kind import COMPONENT
+from sim.documented.servers.service.plan import given_images
 from sim.topology.model import Topology
 from sim.topology.resolved_image import ResolvedImage
 from sim.topology.software import component_images, software_of

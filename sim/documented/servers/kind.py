@@ -1,19 +1,16 @@
-"""A kind of server. Its folder exports one typed object for each of three uses, which import different things.
+"""A kind of server. Its folder has one module for each use, so that a command imports only what it needs.
 
-``kind.py`` exports the :class:`Kind`, which is all that planning and judging load. ``connect.py`` exports ``LIVE``,
-which needs the server's driver, and ``fake.py`` exports ``MODEL``; ``live_of`` and ``model_of`` load those on demand.
+``kind.py`` exports the :class:`Kind`, and every command loads it. The others are loaded on demand: ``plan.py`` exports
+``PLANNERS``, ``readiness.py`` exports ``PROBE``, and ``connect.py`` exports ``LIVE``, which needs the server's driver.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Container, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
-from sim.documented.topology.plan.draft import PlanDraft
-from sim.policies.objects import NetworkPolicy
-from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import ServerKind, ServerSpec
 
 MIB = 2**20
@@ -37,13 +34,14 @@ class Kind:
     name: ServerKind
     package: str
     """Its folder: ``__package__``."""
-    plan: Callable[[PlanDraft], tuple[ServerSpec, ...]]
     image: str
     """Its component in the image lock."""
     memory_bytes: int
     """The resident memory measured on an idle server; the pod's request may be higher, or missing."""
     readiness: HttpReadiness | ExecReadiness | None = None
-    """None where the probe needs the driver: it is ``LIVE.probe`` then."""
+    """None where the probe speaks the server's own protocol: it is ``PROBE`` in its ``readiness.py`` then."""
+    probed_like: ServerKind = ""
+    """The kind whose ``PROBE`` it shares."""
     hung_start: re.Pattern[str] | None = None
     """Matches the log of a start that will never finish. That server is restarted once, as its startup probe would."""
     transient_crash: re.Pattern[str] | None = None
@@ -60,8 +58,8 @@ class Kind:
     """What its servers are called together, where they form a cluster that shares data and settings."""
     sidecar_of: ServerKind = ""
     """The kind in whose pod it runs."""
-    policies: Callable[[Topology, EnvironmentName, Container[str]], tuple[NetworkPolicy, ...]] | None = None
-    """The network policies that it needs beyond the documented ones, on a stack with these pods."""
+    adds_policies: bool = False
+    """It needs NetworkPolicies beyond the documented ones: ``added_policies`` in its ``policies.py`` returns them."""
 
     on_kubernetes: Literal["", "overlay", "beside"] = ""
     """Whether the rendered overlay has it, or sim deploys it beside the overlay. Otherwise a cluster lacks it."""

@@ -1,8 +1,8 @@
-"""The table of the kinds of servers that a topology can have. Importing it loads no driver."""
+"""The table of the kinds of servers that a topology can have. Importing it loads no driver and no planning."""
 
 from __future__ import annotations
 
-from collections.abc import Container, Mapping
+from collections.abc import Mapping
 
 from sim.documented.servers.acme_server.kind import ACME_SERVER
 from sim.documented.servers.alert_sink.kind import ALERT_SINK
@@ -27,8 +27,6 @@ from sim.documented.servers.redis_cluster.kind import REDIS_CLUSTER
 from sim.documented.servers.service.kind import SERVICE
 from sim.documented.servers.traefik.kind import TRAEFIK
 from sim.documented.servers.vault.kind import VAULT
-from sim.policies.objects import NetworkPolicy
-from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import Plan, ServerKind, ServerSpec
 
 _TABLE = (
@@ -83,8 +81,3 @@ def components(plan: Plan, kind: ServerKind) -> Mapping[str, ServerSpec]:
     """Name → each server of that kind; a cluster counts once, by its first node."""
     servers, cluster = plan.of_kind(kind), KINDS[kind].cluster_name
     return {cluster: servers[0]} if cluster and servers else {server.name: server for server in servers}
-
-
-def added_policies(topology: Topology, environment: EnvironmentName, pods: Container[str]) -> tuple[NetworkPolicy, ...]:
-    """The network policies that a stack with these pods needs beyond the documented ones."""
-    return tuple(one for row in KINDS.values() if row.policies for one in row.policies(topology, environment, pods))

@@ -13,7 +13,6 @@ if TYPE_CHECKING:
     from sim.documented.servers.kind import Kind
     from sim.servers.credentials import Rotator
     from sim.servers.data_parts import DataPart
-    from sim.servers.endpoint import PortLookup, Probe
     from sim.servers.protocol import Servers
     from sim.servers.settings import ServerSettings
     from sim.topology.model import Topology
@@ -30,8 +29,6 @@ class Live:
     client: Callable[[Connector, ServerSpec], object]
     keeps_client: bool = False
     """One client serves the whole stack, because it caches answers or holds connections open."""
-    probe: Callable[[ServerSpec, PortLookup, Mapping[str, str]], Probe] | None = None
-    """Makes the readiness probe from (server, its ports, secrets), where the kind states no ``readiness``."""
     set_up: Callable[[Connector, ServerSpec, Topology], None] | None = None
     """Runs as soon as the server is ready."""
     before_resume: Callable[[Sequence[ServerSpec], Container[str], EditFile], None] | None = None

@@ -9,10 +9,11 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Callable, Mapping
+from importlib import import_module
+from importlib.util import find_spec
 
-from sim.documented.servers.kind import ExecReadiness, HttpReadiness
+from sim.documented.servers.kind import ExecReadiness, HttpReadiness, Kind
 from sim.documented.servers.kinds import KINDS
-from sim.documented.servers.live import live_of
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.answers import AccessAnswer
 from sim.servers.endpoint import Endpoint, Exec, PortLookup, Probe
@@ -23,6 +24,9 @@ from sim.topology.plan.model import ReadinessCheck, ServerSpec
 _GREETING_TIMEOUT_S = 0.2
 HTTP_TIMEOUT_S = 2.0
 HTTP_HELLO = b"GET / HTTP/1.0\r\n\r\n"
+
+ProbeFactory = Callable[[ServerSpec, PortLookup, Mapping[str, str]], Probe]
+"""Makes a readiness probe from (server, its ports, the stack's secrets)."""
 
 
 def ready_probe(
@@ -39,10 +43,19 @@ def ready_probe(
         return _http_probe(readiness, endpoint)
     if isinstance(readiness, ExecReadiness):
         return _exec_probe(server.name, readiness, execute)
-    probe = live_of(KINDS[server.kind]).probe
+    probe = protocol_probe_of(KINDS[server.kind])
     if probe is None:
         raise RigError(f"The kind {server.kind} has no readiness probe.", next_step="CONTRIBUTING.md, Adding a server")
     return probe(server, endpoint, secrets)
+
+
+def protocol_probe_of(kind: Kind) -> ProbeFactory | None:
+    """Returns the ``PROBE`` in the kind's ``readiness.py``, if it has one. That loads none of its other clients."""
+    package = KINDS[kind.probed_like].package if kind.probed_like else kind.package
+    if find_spec(f"{package}.readiness") is None:
+        return None
+    factory: ProbeFactory = import_module(f"{package}.readiness").PROBE
+    return factory
 
 
 def _own_probe(server: str, check: ReadinessCheck, endpoint: PortLookup, execute: Exec | None) -> Probe:

@@ -116,9 +116,3 @@ It is a week, so that a node can wait until no queue would lose its quorum by th
 # Three nodes and eleven databases share two cores here: one scheduler per node, no busy waiting, no pinning (the
 # default, +stbt db, would bind all three schedulers to one core).
 ERLANG_FLAGS = "+S 1:1 +stbt u +sbwt none +sbwtdcpu none +sbwtdio none"
-HUNG_IMPORT = re.compile(r"\[error\].*(?:\[definition_import_pool\]|vhost '[^']*' is down)")
-"""What a node logs when it needs a restart, because another node joined while the definitions were imported.
-
-With RabbitMQ 4.0.5 that can crash a worker of the importing node, which then waits for it for ever. With 3.12 the
-joining node can miss the new virtual host, and never start it.
-"""

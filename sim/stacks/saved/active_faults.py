@@ -2,22 +2,19 @@
 
 from __future__ import annotations
 
-import json
 import os
 import threading
 from collections.abc import Callable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
-
-from pydantic import TypeAdapter, ValidationError
 
 from sim.errors import RigError, SimError
 from sim.stacks.saved import state
-from sim.stacks.undo import ActiveFault, UndoControl, apply_all
+from sim.stacks.saved.json_format import JsonFormat
+from sim.stacks.undo import ActiveFault, UndoControl, UndoStep, apply_all
 
 DEV = "dev"
 """The fault that stands for a service which ``sim dev`` has replaced."""
-_FAULTS = TypeAdapter(tuple[ActiveFault, ...])
 _FILE = "faults.json"
 _MOVED_SINCE_0_7 = (b'"sim.backends.containers.on_host.closing"', b'"sim.engine.on_host.closing"')
 """The step that ends a silence names the program that closes its connections."""
@@ -25,19 +22,42 @@ _MOVED_SINCE_0_7 = (b'"sim.backends.containers.on_host.closing"', b'"sim.engine.
 _lock = threading.Lock()
 
 
+@dataclass(frozen=True, slots=True)
+class _StoredFault:
+    """An :class:`ActiveFault` as the file has it: its undo steps are under the key ``remedies``."""
+
+    fault: str
+    targets: tuple[str, ...]
+    remedies: tuple[UndoStep, ...]
+    began_at: str
+    by_hand: bool = False
+    options: str = ""
+
+    @classmethod
+    def of(cls, fault: ActiveFault) -> _StoredFault:
+        return cls(fault.fault, fault.targets, fault.undo_steps, fault.began_at, fault.by_hand, fault.options)
+
+    def as_active(self) -> ActiveFault:
+        return ActiveFault(self.fault, self.targets, self.remedies, self.began_at, self.by_hand, self.options)
+
+
+_FAULTS = JsonFormat(tuple[_StoredFault, ...])
+
+
 def load(stack_id: str, root: Path | None = None) -> tuple[ActiveFault, ...]:
     """The active faults, oldest first. Raises RigError when the file cannot be read."""
     path = state.folder(stack_id, root) / _FILE
     try:
-        return _FAULTS.validate_json(path.read_bytes().replace(*_MOVED_SINCE_0_7))
+        stored = _FAULTS.decode(path.read_bytes().replace(*_MOVED_SINCE_0_7))
     except FileNotFoundError:
         return ()
-    except (ValidationError, json.JSONDecodeError, OSError) as error:
+    except (ValueError, OSError) as error:
         raise RigError(
             f"The active faults of stack {stack_id} cannot be read.",
             evidence=str(error)[:300],
             next_step=f"sim down --stack {stack_id}, then sim up",
         ) from error
+    return tuple(fault.as_active() for fault in stored)
 
 
 def record(stack_id: str, made: ActiveFault) -> None:
@@ -67,7 +87,7 @@ def _write(stack_id: str, faults: Sequence[ActiveFault]) -> None:
     draft = place / f"{_FILE}.new"
     descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with os.fdopen(descriptor, "wb") as file:
-        file.write(_FAULTS.dump_json(tuple(faults), by_alias=True))
+        file.write(_FAULTS.encode(tuple(map(_StoredFault.of, faults))))
     draft.replace(place / _FILE)
 
 

@@ -19,7 +19,6 @@ from sim.stacks.saved import checkpoints, cluster_state, restarts, state
 
 BEFORE_TESTS = "before-tests"
 """The baseline in which release 0.6 has a developer's own data, if its test run has not given that back."""
-_BEGUN = "reset-begun"
 _FRESH = TypeAdapter(RecordedContents)
 
 
@@ -120,15 +119,15 @@ def _file(stack_id: str, baseline: str) -> Path:
 
 def begin(stack_id: str) -> None:
     """Mark the stack as half reset until :func:`end` is called."""
-    _mark(stack_id).touch(mode=0o600)
+    state.reset_marker(stack_id).touch(mode=0o600)
 
 
 def end(stack_id: str) -> None:
-    _mark(stack_id).unlink(missing_ok=True)
+    state.reset_marker(stack_id).unlink(missing_ok=True)
 
 
 def is_half_reset(stack_id: str) -> bool:
-    return _mark(stack_id).exists()
+    return state.reset_marker(stack_id).exists()
 
 
 def refuse_half_reset(stack_id: str) -> None:
@@ -138,7 +137,3 @@ def refuse_half_reset(stack_id: str) -> None:
             f"The last reset of stack {stack_id} was interrupted.",
             next_step=f"sim reset --stack {stack_id}",
         )
-
-
-def _mark(stack_id: str) -> Path:
-    return state.folder(stack_id) / _BEGUN

@@ -16,12 +16,11 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TextIO
 
-from pydantic import TypeAdapter, ValidationError
-
 from sim.clock import SystemClock
 from sim.engine import labels
 from sim.errors import BadInput, RigError
 from sim.servers.traefik.certificate import authority_of
+from sim.stacks.saved.json_format import JsonFormat
 from sim.support.redaction import GATE
 from sim.support.state_folder import state_root
 from sim.support.waiting import poll
@@ -60,7 +59,7 @@ class StackState:
         GATE.learn(self.secrets.values())
 
 
-_STATE = TypeAdapter(StackState)
+_STATE = JsonFormat(StackState)
 _OWNER_TIMEOUT_S = 0.5
 # owner_alive() also takes the lock: for a moment, or for seconds on a busy machine. That does not make it an owner.
 _LOCK_TIMEOUT_S = 30.0
@@ -88,7 +87,7 @@ def save(state: StackState) -> None:
     draft = place / "stack.json.new"
     descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with os.fdopen(descriptor, "wb") as file:
-        file.write(_STATE.dump_json(state))
+        file.write(_STATE.encode(state))
     draft.replace(place / "stack.json")
 
 
@@ -102,6 +101,11 @@ def resume_marker(stack_id: str) -> Path:
     return folder(stack_id) / "resume-begun"
 
 
+def reset_marker(stack_id: str) -> Path:
+    """The file that exists while a reset is under way, and after one that was interrupted."""
+    return folder(stack_id) / "reset-begun"
+
+
 def save_authority(state: StackState) -> None:
     """Write that certificate, in a stack that has an ingress."""
     for server in state.plan.servers:
@@ -113,10 +117,10 @@ def load(stack_id: str, root: Path | None = None) -> StackState:
     """Raises BadInput when there is no such stack, RigError when its file cannot be read."""
     path = folder(stack_id, root) / "stack.json"
     try:
-        return _STATE.validate_json(path.read_bytes())
+        return _STATE.decode(path.read_bytes())
     except FileNotFoundError:
         raise BadInput(f"There is no saved state of a stack {stack_id!r}.", next_step="sim status") from None
-    except (ValidationError, OSError) as error:
+    except (ValueError, OSError) as error:
         raise RigError(
             f"The saved state of stack {stack_id} cannot be read.",
             evidence=_without_input(error)[:300],
@@ -124,11 +128,17 @@ def load(stack_id: str, root: Path | None = None) -> StackState:
         ) from error
 
 
-def _without_input(error: ValidationError | OSError) -> str:
-    """Pydantic quotes what it could not read, and the gate does not know that file's secrets."""
-    if isinstance(error, OSError):
+def _without_input(error: ValueError | OSError) -> str:
+    """Describes the error without the text that pydantic quotes, because the gate does not know that file's secrets."""
+    from pydantic import ValidationError  # noqa: PLC0415 - slow to load, and only for a damaged file
+
+    if not isinstance(error, ValidationError):
         return str(error)
-    return "; ".join(f"{'.'.join(map(str, each['loc']))}: {each['msg']}".removeprefix(": ") for each in error.errors())
+    problems = []
+    for problem in error.errors():
+        field = ".".join(map(str, problem["loc"]))
+        problems.append(f"{field}: {problem['msg']}" if field else problem["msg"])
+    return "; ".join(problems)
 
 
 def remembered() -> tuple[str, ...]:

@@ -20,6 +20,9 @@ ServerKind = str
 LOOPBACK = "127.0.0.1"
 """Where a stack's ports are published."""
 
+ENDPOINT_HOST = "AWS_ENDPOINT_HOST"
+"""``host:port`` of the object store, for clients that take no URL."""
+
 PLACEHOLDER = re.compile(r"\$\{([A-Z][A-Z0-9_]*)\}")
 """A placeholder for a secret. Any other dollar sign belongs to the file's own syntax (``$labels`` in Prometheus)."""
 

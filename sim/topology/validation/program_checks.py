@@ -10,6 +10,7 @@ from sim.support.problems import Path, shown, suggest
 from sim.support.quantities import format_memory
 from sim.topology import programs
 from sim.topology.model import Gateway, Service, Topology
+from sim.topology.plan.model import ENDPOINT_HOST
 from sim.topology.program import ENTRY_ID, ServiceDrill
 from sim.topology.validation.consistency import MIN_LIMIT_BYTES
 from sim.topology.validation.findings import TopologyFinding, duplicates, unknown
@@ -19,7 +20,7 @@ _SECRET_NAME = re.compile(r"[A-Za-z0-9][-_A-Za-z0-9]*")
 _NEEDS_FIELD = {
     "database": contract.WITH_DATABASE,
     "cacheUse": contract.WITH_CACHE,
-    "bucket": {**contract.WITH_BUCKET, **contract.BUCKET_URLS, programs.ENDPOINT_HOST: ""},
+    "bucket": {**contract.WITH_BUCKET, **contract.BUCKET_URLS, ENDPOINT_HOST: ""},
 }
 
 

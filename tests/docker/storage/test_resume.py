@@ -15,8 +15,8 @@ import pytest
 from sim.documented.containers.pod.pods import PodEngine
 from sim.documented.containers.resuming import resume
 from sim.documented.containers.stack import DocumentedStack, open_stack
+from sim.documented.containers.stack_network import balancer_address
 from sim.documented.containers.startup import NoProgress
-from sim.documented.servers.rabbitmq.balanced import balancer_address
 from sim.engine import labels
 from sim.engine.connection import connect
 from sim.servers.web import http_request

@@ -19,7 +19,7 @@ from docker.types import IPAMConfig, IPAMPool
 
 from sim.clock import SystemClock
 from sim.documented.servers.rabbitmq.client import RabbitCluster
-from sim.documented.servers.rabbitmq.readiness import cluster_probe
+from sim.documented.servers.rabbitmq.forming import cluster_probe
 from sim.documented.servers.readiness import ready_probe
 from sim.errors import Refused, Unreachable
 from sim.history import Outcome

@@ -1,29 +1,11 @@
-"""The client of the ACME server, which is ready when it serves the root certificate that it generates at start-up."""
+"""The client of the ACME server."""
 
 from __future__ import annotations
-
-from collections.abc import Mapping
 
 from sim.documented.servers.acme_server.client import AcmeServer
 from sim.documented.servers.connector import Connector
 from sim.documented.servers.live import Live
-from sim.documented.servers.readiness import reason_of
-from sim.errors import Refused, Unreachable
-from sim.servers.endpoint import PortLookup, Probe
 from sim.topology.plan.model import ServerSpec
-
-
-def root_probe(server: ServerSpec, endpoint: PortLookup, secrets: Mapping[str, str]) -> Probe:
-    found = AcmeServer(server.name, endpoint, secrets[server.facts["tls_authority_secret"]])
-
-    def shows_root() -> str | None:
-        try:
-            found.root()
-        except (Refused, Unreachable) as error:
-            return reason_of(error)
-        return None
-
-    return shows_root
 
 
 def client(stack: Connector, server: ServerSpec) -> AcmeServer:
@@ -32,4 +14,4 @@ def client(stack: Connector, server: ServerSpec) -> AcmeServer:
     )
 
 
-LIVE = Live(probe=root_probe, client=client)
+LIVE = Live(client=client)

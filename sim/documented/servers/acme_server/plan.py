@@ -79,3 +79,6 @@ def configuration(http_port: int = HTTP_PORT, valid_s: int = VALID_S) -> str:
         },
         indent=2,
     )
+
+
+PLANNERS = {"acme-server": plan_acme_server}

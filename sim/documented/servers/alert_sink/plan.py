@@ -48,3 +48,6 @@ def requested_state_metrics(draft: PlanDraft) -> Exporter | None:
     """The topology's kube-state-metrics, if this stack runs it."""
     documented = draft.topology.monitoring.kube_state_metrics
     return documented if documented and draft.requested(documented.name) else None
+
+
+PLANNERS = {"alert-sink": plan_alert_sink}

@@ -1,14 +1,12 @@
-"""Alertmanager: what planning needs to know."""
+"""Alertmanager: its row in the table of kinds."""
 
 from __future__ import annotations
 
-from sim.documented.servers.alertmanager.plan import plan_alertmanagers
 from sim.documented.servers.kind import MIB, HttpReadiness, Kind
 
 ALERTMANAGER = Kind(
     name="alertmanager",
     package=__package__,
-    plan=plan_alertmanagers,
     has_documented_settings=True,
     image="alertmanager",
     memory_bytes=32 * MIB,

@@ -133,3 +133,6 @@ def _receiver(route: AlertRoute, sink_url: str) -> dict[str, Any]:
         else:
             receiver["webhook_configs"] = [{"url": f"{sink_url}/webhook/{route.receiver}", "send_resolved": True}]
     return receiver
+
+
+PLANNERS = {"alertmanager": plan_alertmanagers}

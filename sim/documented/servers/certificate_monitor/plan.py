@@ -49,3 +49,6 @@ def plan_certificate_monitor(draft: PlanDraft) -> tuple[ServerSpec, ...]:
             after=(acme.ACME_SERVER, traefik.name),
         ),
     )
+
+
+PLANNERS = {"certificate-monitor": plan_certificate_monitor}

@@ -69,3 +69,6 @@ def _exporter(
         healthcheck=http_check(exporter.port, "/"),
         start_cost_cpu_s=0.2,
     )
+
+
+PLANNERS = {"node-exporter": plan_node_exporter, "mysql-exporter": plan_mysql_exporter}

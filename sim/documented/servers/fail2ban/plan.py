@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from sim.documented.servers.fail2ban.kind import READY
 from sim.documented.servers.traefik.access_log import REFUSED, SHARED
 from sim.documented.servers.traefik.plan import FAIL2BAN
 from sim.documented.topology.plan.draft import PlanDraft, pod_name
@@ -17,12 +18,6 @@ from sim.topology.plan.pod_labels import operator_labels
 
 FILTER: Final = "traefik-access"
 JAILS: Final = "/etc/fail2ban/jail.local"
-READY: Final = (
-    "sh",
-    "-c",
-    "test -S /run/fail2ban/fail2ban.sock && fail2ban-client status | grep 'Jail list:[[:space:]]*[a-z0-9]'",
-)
-"""The server answers before it has loaded its jails, so the probe waits for one."""
 
 # Traefik writes a line's fields in the order of their names, and a quotation mark inside a value as \": no client can
 # write a field of its own into its line.
@@ -128,3 +123,6 @@ def _jails(bans: tuple[Ban, ...]) -> Iterator[str]:
             find_time_s=ban.find_time_s,
             ban_time_s=ban.ban_time_s,
         )
+
+
+PLANNERS = {"fail2ban": plan_fail2ban}

@@ -5,7 +5,6 @@ from __future__ import annotations
 from sim.documented.servers.connector import Connector
 from sim.documented.servers.gateway.client import GatewayClient
 from sim.documented.servers.live import Live
-from sim.documented.servers.service.readiness import health_probe
 from sim.topology.plan.model import ServerSpec
 
 
@@ -13,4 +12,4 @@ def client(stack: Connector, server: ServerSpec) -> GatewayClient:
     return GatewayClient(server.name, stack.port(server, "http"), stack.published)
 
 
-LIVE = Live(probe=health_probe, client=client, keeps_client=True)
+LIVE = Live(client=client, keeps_client=True)

@@ -77,3 +77,6 @@ def _configuration(port: int) -> str:
             "exporters": {"jaeger_storage_exporter": {"trace_storage": "memory"}},
         }
     )
+
+
+PLANNERS = {"jaeger": plan_jaeger}

@@ -57,3 +57,6 @@ def plan_kube_state_metrics(draft: PlanDraft) -> tuple[ServerSpec, ...]:
         after=(SINK,),  # the real program exits when its API does not answer at start
     )
     return (server,)
+
+
+PLANNERS = {"kube-state-metrics": plan_kube_state_metrics}

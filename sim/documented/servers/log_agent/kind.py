@@ -1,14 +1,14 @@
-"""The log agent: what planning needs to know."""
+"""The log agent: its row in the table of kinds."""
 
 from __future__ import annotations
 
 from sim.documented.servers.kind import MIB, HttpReadiness, Kind
-from sim.documented.servers.log_agent.plan import HEALTH, plan_log_agent
+
+HEALTH = "/cgi-bin/health"
 
 LOG_AGENT = Kind(
     name="log-agent",
     package=__package__,
-    plan=plan_log_agent,
     image="log-agent",
     memory_bytes=12 * MIB,
     readiness=HttpReadiness("http", HEALTH),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from sim.documented.servers.log_agent.configuration import LOGS, STATE, configuration
+from sim.documented.servers.log_agent.kind import HEALTH
 from sim.documented.servers.redis.plan import PASSWORD_SECRET
 from sim.documented.topology.plan.draft import PlanDraft
 from sim.documented.topology.plan.monitored import http_check, monitoring_server
@@ -12,7 +13,6 @@ from sim.topology.names import server_names
 from sim.topology.plan.model import FileSpec, PortSpec, ServerSpec
 
 KIND: Final = "log-agent"
-HEALTH: Final = "/cgi-bin/health"
 _CONFIG: Final = "/etc/syslog-ng/syslog-ng.conf"
 _SHARE: Final = 0.25
 """Of the cache's memory, for all logs together."""
@@ -58,3 +58,6 @@ def plan_log_agent(draft: PlanDraft) -> tuple[ServerSpec, ...]:
         facts={"password_secret": PASSWORD_SECRET, "most_bytes": str(most_bytes)},
     )
     return (server,)
+
+
+PLANNERS = {"log-agent": plan_log_agent}

@@ -6,7 +6,6 @@ from sim.documented.servers.connector import Connector
 from sim.documented.servers.live import Live
 from sim.documented.servers.mysql.access import MySqlAccess
 from sim.documented.servers.mysql.data import DatabasePart
-from sim.documented.servers.mysql.readiness import login_probe
 from sim.documented.servers.mysql.rotation import MySqlRotator
 from sim.documented.servers.mysql.settings import MySqlSettings
 from sim.servers.mysql.client import MySqlServer
@@ -42,4 +41,4 @@ def settings(stack: Connector, server: ServerSpec) -> MySqlSettings:
     return MySqlSettings(SocketAdmin(server.name, password, stack.execute, stack.local_socket))
 
 
-LIVE = Live(probe=login_probe, client=client, access=access, settings=settings, data=DatabasePart, rotator=MySqlRotator)
+LIVE = Live(client=client, access=access, settings=settings, data=DatabasePart, rotator=MySqlRotator)

@@ -1,16 +1,14 @@
-"""The services' own MySQL servers: what planning needs to know."""
+"""The services' own MySQL servers: its row in the table of kinds."""
 
 from __future__ import annotations
 
 from sim.documented.servers.kind import MIB, Kind
-from sim.documented.servers.mysql.plan import plan_mysql
 from sim.documented.servers.mysql.terminal import terminal
 from sim.documented.servers.mysql.variables import variables
 
 MYSQL = Kind(
     name="mysql",
     package=__package__,
-    plan=plan_mysql,
     has_documented_settings=True,
     image="mysql",
     memory_bytes=260 * MIB,

@@ -191,3 +191,6 @@ def _init_sql(database: Database, root_secret: str) -> str:
         f"GRANT PROCESS, REPLICATION CLIENT ON *.* TO '{EXPORTER_USER}'@'%';",
     )
     return "\n".join(lines) + "\n"
+
+
+PLANNERS = {"mysql": plan_mysql}

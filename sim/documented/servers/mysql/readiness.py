@@ -22,3 +22,6 @@ def login_probe(server: ServerSpec, endpoint: PortLookup, secrets: Mapping[str, 
 def is_handshake(answer: bytes) -> bool:
     """A handshake packet of protocol version 10, after the four-byte header."""
     return len(answer) > 4 and answer[4] == 10
+
+
+PROBE = login_probe

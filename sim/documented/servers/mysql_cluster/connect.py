@@ -10,7 +10,6 @@ from sim.documented.servers.mysql_cluster.configuration import MEMBER, REPLICA
 from sim.documented.servers.mysql_cluster.forming import form, prevent_futile_joins
 from sim.documented.servers.mysql_cluster.node import Node
 from sim.documented.servers.mysql_cluster.plan import NODE_KIND
-from sim.documented.servers.mysql_cluster.readiness import node_probe
 from sim.servers.mysql.admin import LocalAdmin
 from sim.topology.model import Topology
 from sim.topology.plan.model import ServerSpec
@@ -42,6 +41,4 @@ def _nodes(stack: Connector, role: str) -> list[Node]:
     ]
 
 
-LIVE = Live(
-    probe=node_probe, client=node_client, set_up=set_up, before_resume=prevent_futile_joins, set_up_on_resume=True
-)
+LIVE = Live(client=node_client, set_up=set_up, before_resume=prevent_futile_joins, set_up_on_resume=True)

@@ -172,3 +172,6 @@ def _add_deviations(draft: PlanDraft) -> None:
         found["each node has a persistent volume"] = "a node must keep its data and its UUID when its image changes"
     for what, reason in found.items():
         draft.add_deviation(APP, what, reason, shape.section)
+
+
+PLANNERS = {"mysql-cluster": plan_nodes}

@@ -27,3 +27,6 @@ def node_probe(server: ServerSpec, endpoint: PortLookup, secrets: Mapping[str, s
             return reason_of(error)
 
     return lambda: logs_in() or has_joined()
+
+
+PROBE = node_probe

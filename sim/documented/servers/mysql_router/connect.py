@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from sim.documented.servers.live import Live
-from sim.documented.servers.mysql.readiness import login_probe
 from sim.documented.servers.mysql_cluster.connect import client
 from sim.documented.servers.mysql_cluster.data import ClusterPart
 
-LIVE = Live(probe=login_probe, client=client, data=ClusterPart)
+LIVE = Live(client=client, data=ClusterPart)

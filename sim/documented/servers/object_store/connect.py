@@ -7,7 +7,6 @@ from sim.documented.servers.live import Live
 from sim.documented.servers.object_store.access import S3Access
 from sim.documented.servers.object_store.access_keys import MinioKeys, SeaweedKeys
 from sim.documented.servers.object_store.data import ObjectsPart
-from sim.documented.servers.object_store.readiness import login_probe
 from sim.documented.servers.object_store.rotation import S3Rotator
 from sim.documented.servers.object_store.setup import set_up_buckets, set_up_users
 from sim.documented.topology.plan.access import bucket_users
@@ -41,4 +40,4 @@ def set_up(stack: Connector, server: ServerSpec, topology: Topology) -> None:
         set_up_users(store, bucket_users(topology), stack.secrets.__getitem__)
 
 
-LIVE = Live(probe=login_probe, client=client, access=access, set_up=set_up, data=ObjectsPart, rotator=S3Rotator)
+LIVE = Live(client=client, access=access, set_up=set_up, data=ObjectsPart, rotator=S3Rotator)

@@ -1,15 +1,13 @@
-"""The single object store: what planning needs to know."""
+"""The single object store: its row in the table of kinds."""
 
 from __future__ import annotations
 
 from sim.documented.servers.kind import MIB, Kind
-from sim.documented.servers.object_store.plan import plan_object_store
 from sim.documented.servers.object_store.variables import variables
 
 OBJECT_STORE = Kind(
     name="object-store",
     package=__package__,
-    plan=plan_object_store,
     has_documented_settings=True,
     image="object-store",
     memory_bytes=120 * MIB,

@@ -153,3 +153,6 @@ def _seaweedfs_identities(topology: Topology, version: tuple[int, ...]) -> str:
 def _identity(name: str, access_key: str, secret_key_secret: str, actions: Sequence[str]) -> dict[str, Any]:
     credentials = {"accessKey": access_key, "secretKey": f"${{{secret_key_secret}}}"}
     return {"name": name, "credentials": [credentials], "actions": list(actions)}
+
+
+PLANNERS = {"object-store": plan_object_store}

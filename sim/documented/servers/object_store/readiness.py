@@ -18,3 +18,6 @@ def login_probe(server: ServerSpec, endpoint: PortLookup, secrets: Mapping[str, 
         list_buckets(server.name, endpoint("s3"), access_key, secret_key)
 
     return staged(lambda: greeting(endpoint("s3"), HTTP_HELLO, is_http), list_all)
+
+
+PROBE = login_probe

@@ -8,7 +8,6 @@ from sim.clock import Clock
 from sim.documented.servers.connector import Connector
 from sim.documented.servers.live import Live
 from sim.documented.servers.object_store import connect as single_store
-from sim.documented.servers.object_store.readiness import login_probe
 from sim.documented.servers.object_store_cluster.client import MinioNode
 from sim.documented.servers.object_store_cluster.data import StoreClusterPart
 from sim.documented.servers.object_store_cluster.plan import KIND
@@ -61,4 +60,4 @@ def wait_for_cluster(node: StoreNode, nodes: Sequence[ServerSpec], clock: Clock)
     wait_until(missing, what, clock, deadline_s=_CLUSTER_DEADLINE_S, poll_s=0.25)
 
 
-LIVE = Live(probe=login_probe, client=client, set_up=set_up, wait_for_cluster=wait_for_cluster, data=StoreClusterPart)
+LIVE = Live(client=client, set_up=set_up, wait_for_cluster=wait_for_cluster, data=StoreClusterPart)

@@ -1,21 +1,19 @@
-"""The nodes of the distributed object store: what planning needs to know."""
+"""The nodes of the distributed object store: its row in the table of kinds."""
 
 from __future__ import annotations
 
 from sim.documented.servers.kind import MIB, Kind
-from sim.documented.servers.object_store_cluster.plan import plan_object_store_cluster
-from sim.documented.servers.object_store_cluster.policies import store_cluster_policies
 from sim.documented.servers.object_store_cluster.variables import variables
 
 OBJECT_STORE_CLUSTER = Kind(
     name="object-store-cluster",
     package=__package__,
-    plan=plan_object_store_cluster,
+    probed_like="object-store",
     image="object-store-cluster",
     memory_bytes=120 * MIB,
     cluster_variables=variables,
     on_request=True,
-    policies=store_cluster_policies,
+    adds_policies=True,
     optional_image=True,
     cluster_name="the store cluster",
     workload="StatefulSet",

@@ -100,3 +100,6 @@ def _node(draft: PlanDraft, app: str, name: str) -> ServerSpec:
             "buckets": " ".join(bucket.name for bucket in store.buckets),
         },
     )
+
+
+PLANNERS = {"object-store-cluster": plan_object_store_cluster}

@@ -25,9 +25,7 @@ _NAME = "allow-store-cluster"
 _REASON = "the document plans a distributed object store, but no policy that lets its nodes and clients connect"
 
 
-def store_cluster_policies(
-    topology: Topology, environment: EnvironmentName, pods: Container[str]
-) -> tuple[NetworkPolicy, ...]:
+def added_policies(topology: Topology, environment: EnvironmentName, pods: Container[str]) -> tuple[NetworkPolicy, ...]:
     """Only the nodes and the services with a bucket reach a node. Empty unless ``pods`` names one."""
     store = topology.object_store
     if not any(name in pods for name in node_names(store)):

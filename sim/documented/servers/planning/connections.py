@@ -7,9 +7,7 @@ from urllib.parse import quote, urlsplit
 
 from sim.documented.servers.kinds import KINDS, trace_stores
 from sim.documented.servers.rabbitmq.balanced import balanced_ports
-from sim.documented.servers.service.environment import expanded
-from sim.topology.plan.model import LOOPBACK, PLACEHOLDER, Plan, ServerSpec
-from sim.topology.programs import ENDPOINT_HOST
+from sim.topology.plan.model import ENDPOINT_HOST, LOOPBACK, PLACEHOLDER, Plan, ServerSpec
 
 PublishedPort = Callable[[str, int], int]
 """(server, container port) → the port published for it. Raises SimError when the server has none."""
@@ -41,6 +39,8 @@ def service_variables(
     if ENDPOINT_HOST in found:
         found[ENDPOINT_HOST] = urlsplit(found["AWS_ENDPOINT_URL"]).netloc
     if service.program:
+        from sim.documented.servers.service.environment import expanded  # noqa: PLC0415 - loads the topology's models
+
         own = expanded(service.program.templates, {**given, **found})
         found |= {name: with_secrets(value, secrets) for name, value in own.items()}
     return found

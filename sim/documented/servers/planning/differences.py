@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from sim.documented.servers.kinds import KINDS, added_policies
+from sim.documented.servers.kinds import KINDS
+from sim.documented.servers.planner import added_policies
 from sim.documented.topology.plan.draft import Differences
 from sim.topology.model import EnvironmentName, Topology
 from sim.topology.names import base_namespace, main_namespace

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from sim.documented.servers.kinds import KINDS, added_policies
+from sim.documented.servers.kinds import KINDS
 from sim.documented.servers.object_store.plan import metrics_endpoint
+from sim.documented.servers.planner import added_policies, planner_of
 from sim.documented.servers.planning.differences import stack_differences
 from sim.documented.topology.plan.access import COORDINATOR, has_coordinator
 from sim.documented.topology.plan.backing import backing_servers, replaces_coordinator, services_named
@@ -97,7 +98,7 @@ def server_kinds(
 
 
 def _servers(draft: PlanDraft) -> tuple[ServerSpec, ...]:
-    planned = tuple(server for kind in KINDS.values() for server in kind.plan(draft))
+    planned = tuple(server for kind in KINDS.values() for server in planner_of(kind)(draft))
     for kind, documented in draft.topology.servers.items():
         if documented.name not in {server.name for server in planned if server.kind == kind}:
             raise BadInput(

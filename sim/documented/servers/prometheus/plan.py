@@ -201,3 +201,6 @@ def _by_path(job: ScrapeJob, pods: Sequence[ServicePod]) -> list[dict[str, Any]]
         {"targets": targets} if path == job.path else {"targets": targets, "labels": {"__metrics_path__": path}}
         for path, targets in found.items()
     ]
+
+
+PLANNERS = {"prometheus": plan_prometheuses}

@@ -5,11 +5,9 @@ Its ports are facts of the first node, which is the server that the cluster's na
 
 from __future__ import annotations
 
-import ipaddress
 from collections.abc import Mapping
 from dataclasses import replace
 
-from sim.documented.topology.plan.draft import FIRST_POD_HOST
 from sim.topology.plan.model import Plan, ServerSpec
 
 BALANCED_PORTS = ("amqp", "management")
@@ -25,11 +23,6 @@ def balancer_ports(plan: Plan) -> dict[str, int]:
     """Port name → the load balancer's port on loopback; empty for a stack without one."""
     nodes = plan.of_kind("rabbitmq")
     return balanced_ports(nodes[0]) if nodes else {}
-
-
-def balancer_address(plan: Plan) -> str:
-    """Its address on the pod network: the last one before those of the pods."""
-    return str(ipaddress.ip_network(plan.subnet)[FIRST_POD_HOST - 1])
 
 
 def with_balancer(plan: Plan, ports: Mapping[str, int]) -> Plan:

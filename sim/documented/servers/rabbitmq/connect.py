@@ -7,7 +7,7 @@ from sim.documented.servers.live import Live
 from sim.documented.servers.rabbitmq.access import RabbitAccess
 from sim.documented.servers.rabbitmq.client import RabbitCluster
 from sim.documented.servers.rabbitmq.data import BrokerPart
-from sim.documented.servers.rabbitmq.readiness import login_probe, wait_for_cluster
+from sim.documented.servers.rabbitmq.forming import wait_for_cluster
 from sim.documented.servers.rabbitmq.settings import RabbitSettings
 from sim.servers.rabbitmq.administration.rotation import RabbitRotator
 from sim.servers.rabbitmq.messaging.amqp import AmqpLogin
@@ -43,7 +43,6 @@ def _administrator(stack: Connector, server: ServerSpec) -> tuple[str, str]:
 
 
 LIVE = Live(
-    probe=login_probe,
     client=client,
     keeps_client=True,
     access=access,

@@ -1,16 +1,22 @@
-"""RabbitMQ: what planning needs to know."""
+"""RabbitMQ: its row in the table of kinds."""
 
 from __future__ import annotations
 
+import re
+
 from sim.documented.servers.kind import MIB, Kind
-from sim.documented.servers.rabbitmq.plan import FEATURE_FLAGS_RACE, plan_rabbitmq
 from sim.documented.servers.rabbitmq.variables import variables
-from sim.servers.rabbitmq.cluster_operator import HUNG_IMPORT
+from sim.servers.rabbitmq.start_logs import HUNG_IMPORT
+
+FEATURE_FLAGS_RACE = re.compile(r"\{killed,\s*\{gen_statem,call,\s*\[rabbit_ff_controller,")
+"""What a node logs before it exits, when its feature flags controller was killed during the boot.
+
+That process takes a global name while it works. If two nodes connect while each has it, Erlang kills one of them.
+"""
 
 RABBITMQ = Kind(
     name="rabbitmq",
     package=__package__,
-    plan=plan_rabbitmq,
     has_documented_settings=True,
     image="rabbitmq",
     memory_bytes=160 * MIB,

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Mapping
 from importlib.resources import files
 from typing import Any
@@ -25,12 +24,6 @@ COOKIE_SECRET = secret_name("rabbitmq", "erlang-cookie")
 APPLICATION_USER = "ecommerce"
 ADMIN_USER = "operator"
 
-
-FEATURE_FLAGS_RACE = re.compile(r"\{killed,\s*\{gen_statem,call,\s*\[rabbit_ff_controller,")
-"""What a node logs before it exits, when its feature flags controller was killed during the boot.
-
-That process takes a global name while it works. If two nodes connect while each has it, Erlang kills one of them.
-"""
 
 _DEFINITIONS = "/etc/rabbitmq/definitions.json"
 _PRELOAD = "/etc/rabbitmq/preload.erl"
@@ -275,3 +268,6 @@ def _exchange(broker: Broker, name: str, kind: str, arguments: Mapping[str, str]
         "internal": False,
         "arguments": dict(arguments or {}),
     }
+
+
+PLANNERS = {"rabbitmq": plan_rabbitmq}

@@ -8,7 +8,6 @@ from sim.documented.servers.log_agent.configuration import STREAM
 from sim.documented.servers.log_agent.plan import KIND as LOG_AGENT
 from sim.documented.servers.redis.access import RedisAccess
 from sim.documented.servers.redis.data import CachePart
-from sim.documented.servers.redis.readiness import login_probe
 from sim.documented.servers.redis.rotation import RedisRotator
 from sim.documented.servers.redis.settings import RedisSettings
 from sim.servers.redis.client import RedisServer
@@ -32,4 +31,4 @@ def settings(stack: Connector, server: ServerSpec) -> RedisSettings:
     return RedisSettings(access(stack, server).administer)
 
 
-LIVE = Live(probe=login_probe, client=client, access=access, settings=settings, data=CachePart, rotator=RedisRotator)
+LIVE = Live(client=client, access=access, settings=settings, data=CachePart, rotator=RedisRotator)

@@ -97,3 +97,6 @@ def _configuration(topology: Topology, cache: Cache, commands: str, directives: 
         *Arguments.of(cache.args).lines(f"${{{PASSWORD_SECRET}}}"),
     )
     return "".join(f"{line}\n" for line in lines)
+
+
+PLANNERS = {"redis": plan_redis}

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from sim.clock import Clock
 from sim.documented.servers.connector import Connector
 from sim.documented.servers.live import Live
-from sim.documented.servers.redis.readiness import login_probe
 from sim.documented.servers.redis_cluster.client import RedisCluster
 from sim.documented.servers.redis_cluster.data import CacheClusterPart
 from sim.topology.plan.model import ServerSpec
@@ -21,4 +20,4 @@ def wait_for_cluster(cluster: RedisCluster, _nodes: Sequence[ServerSpec], _clock
     cluster.join_nodes()
 
 
-LIVE = Live(probe=login_probe, client=client, wait_for_cluster=wait_for_cluster, data=CacheClusterPart)
+LIVE = Live(client=client, wait_for_cluster=wait_for_cluster, data=CacheClusterPart)

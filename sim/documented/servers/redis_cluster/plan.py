@@ -81,3 +81,6 @@ def _node(draft: PlanDraft, cache: Cache, name: str, address: str) -> ServerSpec
         ports=(*single.ports, PortSpec("bus", bus_port(cache), published=False)),
         labels=own_labels(app, CACHE),
     )
+
+
+PLANNERS = {"redis-cluster": plan_redis_cluster}

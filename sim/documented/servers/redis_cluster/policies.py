@@ -23,9 +23,7 @@ from sim.topology.plan.pod_labels import APP
 _REASON = "the document plans a Redis cluster, but no policy that lets its nodes and clients connect"
 
 
-def cluster_policies(
-    topology: Topology, environment: EnvironmentName, pods: Container[str]
-) -> tuple[NetworkPolicy, ...]:
+def added_policies(topology: Topology, environment: EnvironmentName, pods: Container[str]) -> tuple[NetworkPolicy, ...]:
     """Nodes reach each other, and the cache's users reach the nodes. Empty unless ``pods`` names a node."""
     cache = topology.cache
     if cache is None or not any(name in pods for name in node_names(cache)):

@@ -5,7 +5,6 @@ from __future__ import annotations
 from sim.documented.servers.connector import Connector
 from sim.documented.servers.gateway.client import ServiceClient
 from sim.documented.servers.live import Live
-from sim.documented.servers.service.readiness import health_probe
 from sim.topology.plan.model import ServerSpec
 
 
@@ -13,4 +12,4 @@ def client(stack: Connector, server: ServerSpec) -> ServiceClient:
     return ServiceClient(server.name, stack.port(server, "http"), stack.port(server, "metrics"))
 
 
-LIVE = Live(probe=health_probe, client=client)
+LIVE = Live(client=client)

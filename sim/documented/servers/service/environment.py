@@ -27,7 +27,7 @@ from sim.services.contract.environment import (
 from sim.topology import programs
 from sim.topology.model import Gateway, Service, Topology
 from sim.topology.names import cache_of, service_fqdn
-from sim.topology.programs import ENDPOINT_HOST
+from sim.topology.plan.model import ENDPOINT_HOST
 
 AUTH = "auth"
 """Key of the service that signs tokens and creates the first administrator."""

@@ -1,14 +1,15 @@
-"""The microservices: what planning needs to know."""
+"""The microservices: its row in the table of kinds."""
 
 from __future__ import annotations
 
 from sim.documented.servers.kind import MIB, Kind
-from sim.documented.servers.service.plan import COMPONENT, plan_services
+
+COMPONENT = "service"
+"""The image that all stand-ins share."""
 
 SERVICE = Kind(
     name="service",
     package=__package__,
-    plan=plan_services,
     image=COMPONENT,
     memory_bytes=48 * MIB,
     own_software="sim-service",

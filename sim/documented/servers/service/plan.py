@@ -17,6 +17,7 @@ from sim.documented.servers.service.environment import (
     service_environment,
     with_own_variables,
 )
+from sim.documented.servers.service.kind import COMPONENT
 from sim.documented.topology.plan.access import COORDINATOR
 from sim.documented.topology.plan.draft import PlanDraft, pod_name
 from sim.documented.topology.plan.order import with_dependencies
@@ -30,9 +31,6 @@ from sim.topology.names import cache_names, pod_names
 from sim.topology.plan.model import Healthcheck, Limits, PortSpec, ProgramSpec, ReadinessCheck, ServerKind, ServerSpec
 from sim.topology.plan.pod_labels import GATEWAY, MICROSERVICE, own_labels
 from sim.topology.resolved_image import ResolvedImage
-
-COMPONENT = "service"
-"""The image that all stand-ins share."""
 
 METRICS_PATH = "/metrics"
 _START_COST_CPU_S = 0.5
@@ -269,3 +267,6 @@ def _limits(draft: PlanDraft, owner: Gateway | Service) -> Limits:
 def _alive(port: int) -> Healthcheck:
     probe = f"import urllib.request as u; u.urlopen('http://127.0.0.1:{port}/health/live', timeout=3)"
     return Healthcheck(("python3", "-c", probe), 10.0, _PROBE_INTERVAL_S)
+
+
+PLANNERS = {"service": plan_services}

@@ -36,3 +36,6 @@ def _not_ready(answer: HttpAnswer) -> str:
     except (ValueError, TypeError, AttributeError):
         why = ""
     return f"{_READY_PATH} answered {answer.status}" + (f" ({why})" if why else "")
+
+
+PROBE = health_probe

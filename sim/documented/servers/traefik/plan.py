@@ -170,3 +170,6 @@ def _routes(draft: PlanDraft, ingress: Ingress) -> str:
             "tls": {"options": {"default": TLS_OPTIONS}},
         }
     )
+
+
+PLANNERS = {"traefik": plan_traefik}

@@ -13,7 +13,6 @@ KIND: Final = "vault"
 NAMESPACE: Final = "vault"
 """Open: the document names none; Vault's own chart takes this one."""
 # Without the parameter an uninitialised server would answer 501, never become ready, and so never be set up.
-HEALTH: Final = "/v1/sys/health?uninitcode=200"
 KEY_FILE: Final = "/vault/unseal.json"
 
 DATA_PATH: Final = "/vault/file"
@@ -96,3 +95,6 @@ def unseal_script(port: int) -> str:
     """Unseals a server that was initialised before, as soon as it listens."""
     call = f"busybox wget -q -O /dev/null --post-file={KEY_FILE} http://127.0.0.1:{port}/v1/sys/unseal"
     return f"test ! -e {KEY_FILE} || until {call}; do sleep 0.1; done"
+
+
+PLANNERS = {"vault": plan_vault}

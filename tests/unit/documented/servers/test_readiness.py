@@ -11,7 +11,7 @@ import pytest
 
 from sim.documented.servers import readiness
 from sim.documented.servers.mysql.readiness import is_handshake
-from sim.documented.servers.rabbitmq.readiness import grown_probe
+from sim.documented.servers.rabbitmq.forming import grown_probe
 from sim.documented.servers.redis.readiness import is_loaded
 from sim.errors import Refused
 from sim.servers.endpoint import Endpoint

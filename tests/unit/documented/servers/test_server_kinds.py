@@ -13,6 +13,8 @@ from sim.documented.servers.clients import LiveServers
 from sim.documented.servers.kind import Kind
 from sim.documented.servers.kinds import KINDS
 from sim.documented.servers.live import Live, live_of
+from sim.documented.servers.planner import planner_of
+from sim.documented.servers.readiness import protocol_probe_of
 from sim.documented.servers.stack_data import parts_of
 from sim.errors import RigError
 from sim.scenarios import SCENARIOS
@@ -29,7 +31,8 @@ _DRIVERS = ("docker", "pika", "pymysql", "minio", "redis", "requests")
 def test_every_kind_has_its_objects_in_its_folder_and_one_readiness_probe(kind: Kind) -> None:
     assert isinstance(live_of(kind), Live)
     assert isinstance(model_of(kind), Model)
-    assert (kind.readiness is None) is (live_of(kind).probe is not None)
+    assert (kind.readiness is None) is (protocol_probe_of(kind) is not None)
+    assert callable(planner_of(kind))
     assert bool(kind.cluster_name) is (live_of(kind).wait_for_cluster is not None)
 
 

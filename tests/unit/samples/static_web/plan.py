@@ -34,3 +34,6 @@ def plan_static_web(draft: PlanDraft) -> tuple[ServerSpec, ...]:
         labels=own_labels(name, KIND),
     )
     return (server,)
+
+
+PLANNERS = {KIND: plan_static_web}

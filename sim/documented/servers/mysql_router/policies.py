@@ -22,9 +22,7 @@ from sim.topology.names import main_namespace
 from sim.topology.plan.pod_labels import APP
 
 
-def router_policies(
-    topology: Topology, environment: EnvironmentName, pods: Container[str]
-) -> tuple[NetworkPolicy, ...]:
+def added_policies(topology: Topology, environment: EnvironmentName, pods: Container[str]) -> tuple[NetworkPolicy, ...]:
     """Only services with a database, and only to the router's port for writes: none reaches a member directly."""
     users = tuple(service.name for service in topology.services.values() if service.database)
     if plan.ROUTER not in pods or plan.NODE_KIND not in topology.environments[environment].clusters or not users:
