@@ -9,9 +9,9 @@ from functools import partial
 
 from sim.checks import operations as ops
 from sim.checks.durability import CONTROL_MARK
-from sim.documented.servers.redis_cluster.ledger_store import WriteMode
 from sim.documented.servers.redis_cluster.plan import KIND, NODE_TIMEOUT_S
 from sim.documented.servers.redis_cluster.protocol import CacheCluster
+from sim.documented.servers.redis_cluster.write_mode import WriteMode
 from sim.errors import RigError
 from sim.faults.fault import ActiveFaultHandle, EffectCheck, Fault, FaultStep, fault_handle
 from sim.faults.kill import Kill

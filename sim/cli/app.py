@@ -22,20 +22,22 @@ import click
 from sim import __version__
 from sim.cli.bytecode import keep_bytecode
 from sim.cli.commands import COMMANDS, GROUPS, WITH_OWN_MANIFESTS
+from sim.cli.loading import loading
 from sim.cli.terminal.fitting import fit_to_terminal
-from sim.cli.terminal.spinner import heartbeat, spinner
+from sim.cli.terminal.spinner import heartbeat
 from sim.errors import EXIT_BAD_INPUT, EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, NeedsDocumentedPlatform, SimError
 from sim.support.gated_output import gated_streams
 from sim.support.open_files import raise_own_limit
 from sim.support.redaction import GATE
 
 _QUERIES = frozenset({"status", "env", "ls"})
+"""These end at once, so they run without garbage collection."""
 _ENDLESS = frozenset({"dashboard", "dev", "shell", "logs", "docs", "cluster"})
 """These may run until the user ends them, so their silence needs no explanation."""
 
 
 class _Commands(click.Group):
-    """A click group with the commands of :mod:`.commands`, in their order."""
+    """A click group that imports a command of :mod:`sim.cli.commands` only when it is called."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002 - click's signature
         return list(COMMANDS)
@@ -44,11 +46,12 @@ class _Commands(click.Group):
         if cmd_name not in COMMANDS:
             return None
         module, attribute, _ = COMMANDS[cmd_name]
-        with spinner("loading"):
+        with loading():
             command: click.Command = getattr(importlib.import_module(module), attribute)
         return command
 
     def invoke(self, ctx: click.Context) -> Any:
+        """Runs the command, and adapts the next step of its error to the stack that the user has."""
         try:
             return super().invoke(ctx)
         except SimError as error:
@@ -64,7 +67,8 @@ class _Commands(click.Group):
         width = max(map(len, COMMANDS))
         for title, group in GROUPS.items():
             with formatter.section(title):
-                formatter.write_dl([(name.ljust(width), text) for name, (_, _, text) in group.items()])
+                rows = [(name.ljust(width), summary) for name, (_module, _attribute, summary) in group.items()]
+                formatter.write_dl(rows)
 
 
 @click.group(cls=_Commands, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100})
@@ -83,7 +87,7 @@ def cli() -> None:
 
 def main() -> NoReturn:
     """Runs the command line and exits with the documented exit code."""
-    signal.signal(signal.SIGTERM, _as_interrupt)
+    signal.signal(signal.SIGTERM, _raise_interrupt)
     keep_bytecode()
     raise_own_limit()
     atexit.register(gc.freeze)  # or Python would take every module apart just before the process ends
@@ -92,17 +96,12 @@ def main() -> NoReturn:
 
 
 def _run() -> NoReturn:
+    """Runs the command, and turns every way in which it can end into a message and an exit code."""
     try:
-        command = " ".join(sys.argv[1:2])
-        with (
-            _without_garbage_collection() if command in _QUERIES else nullcontext(),
-            heartbeat("" if command in _ENDLESS else f"running sim {command}"),
-        ):
-            result = cli.main(standalone_mode=False)
-    except click.exceptions.Abort:
-        sys.exit(_report_interrupt())
-    except KeyboardInterrupt:
-        sys.exit(_report_interrupt())
+        result = _invoke_command()
+    except (click.exceptions.Abort, KeyboardInterrupt):
+        click.echo("interrupted", err=True)
+        sys.exit(EXIT_INTERRUPTED)
     except click.ClickException as error:
         message = io.StringIO()
         error.show(message)
@@ -117,11 +116,18 @@ def _run() -> NoReturn:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         sys.exit(EXIT_UNKNOWN)
     except Exception as error:  # noqa: BLE001 - last resort: save the traceback, print its path
-        _print_error(
-            f"internal error in sim: {type(error).__name__}: {error}\nTry: report it with {_saved_traceback()}"
-        )
+        _print_error(f"internal error in sim: {type(error).__name__}: {error}\nTry: report it with {_save_traceback()}")
         sys.exit(EXIT_UNKNOWN)
     sys.exit(result if isinstance(result, int) else EXIT_PASS)
+
+
+def _invoke_command() -> object:
+    """Returns the command's exit code, or whatever it returns without one."""
+    command = " ".join(sys.argv[1:2])
+    activity = "" if command in _ENDLESS else f"running sim {command}"
+    collector = _without_garbage_collection() if command in _QUERIES else nullcontext()
+    with collector, heartbeat(activity):
+        return cli.main(standalone_mode=False)
 
 
 @contextmanager
@@ -142,16 +148,12 @@ def _print_error(message: str) -> None:
     click.echo(text.replace("error:", click.style("error:", fg="red", bold=True), 1), err=True)
 
 
-def _report_interrupt() -> int:
-    click.echo("interrupted", err=True)
-    return EXIT_INTERRUPTED
-
-
-def _as_interrupt(_signal: int, _frame: FrameType | None) -> None:
+def _raise_interrupt(_signal: int, _frame: FrameType | None) -> None:
+    """Makes SIGTERM clean up as Ctrl-C does."""
     raise KeyboardInterrupt
 
 
-def _saved_traceback() -> Path:
+def _save_traceback() -> Path:
     with tempfile.NamedTemporaryFile("w", prefix="sim-", suffix=".txt", delete=False) as file:
         file.write(GATE.redact(traceback.format_exc()))
     return Path(file.name)

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 TIMEOUT_S = 120
 PODMAN = "Podman"
 PODMAN_LIMITS = "its pods have no DNS and can reach the internet, so verdicts on isolation could be wrong"
-_PROBE_TIMEOUT_S = 10
+PROBE_TIMEOUT_S = 10
 PERMISSION_DENIED = "permission denied"
 _NO_SOCKET = "no such socket"
 _THIS_MACHINE = (None, "localhost", "127.0.0.1", "::1")
@@ -162,7 +162,7 @@ def open_engine(address: EngineAddress, timeout_s: int = TIMEOUT_S) -> docker.Do
     from sim.engine.client import EngineClient  # noqa: PLC0415
 
     try:
-        client = EngineClient(address.url, address.certificates, "auto", _PROBE_TIMEOUT_S)
+        client = EngineClient(address.url, address.certificates, "auto", PROBE_TIMEOUT_S)
         client.ping()
     except (DockerException, OSError, ValueError) as error:
         raise RigError(f"No engine at {address.url}.", evidence=_plain(error)) from error

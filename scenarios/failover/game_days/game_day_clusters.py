@@ -9,9 +9,9 @@ from functools import partial
 from sim.checks import operations as ops
 from sim.documented.servers.mysql_cluster.plan import NODE_KIND, ROUTER_KIND
 from sim.documented.servers.object_store_cluster.plan import KIND as STORE_KIND
-from sim.documented.servers.redis_cluster.ledger_store import WriteMode
 from sim.documented.servers.redis_cluster.plan import KIND as CACHE_KIND
 from sim.documented.servers.redis_cluster.protocol import CacheCluster
+from sim.documented.servers.redis_cluster.write_mode import WriteMode
 from sim.faults.fault import Fault
 from sim.faults.kill import Kill
 from sim.faults.partition import Partition

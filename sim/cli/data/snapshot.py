@@ -12,7 +12,7 @@ import click
 from click.core import ParameterSource
 
 from sim.cli import options
-from sim.cli.stack.up import print_started
+from sim.cli.stack.up_documented import print_started
 from sim.cli.terminal.consent import require_consent, yes_option
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say, spinner

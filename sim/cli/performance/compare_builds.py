@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
+from sim.cli.loading import loading
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say
 from sim.clock import SystemClock
@@ -21,7 +22,6 @@ from sim.documented.servers.service.environment import AUTH
 from sim.errors import BadInput
 from sim.report.folders import new_run_directory
 from sim.scenario import Scenario
-from sim.scenarios import SCENARIOS, requests_of
 from sim.topology.load import TopologyFile, read_topology_file
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment
@@ -129,6 +129,9 @@ def _scenarios(patterns: tuple[str, ...], deployments: frozenset[str]) -> tuple[
 
     If the requests scenario matches, it is also limited to those services.
     """
+    with loading():
+        from sim.scenarios import SCENARIOS, requests_of  # noqa: PLC0415 - comparing finished runs needs no scenario
+
     requests = requests_of(deployments)
     if not patterns:
         return (requests,)

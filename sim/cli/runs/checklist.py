@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from sim.cli import options
-from sim.cli.audit import audit_manifests, audit_rendered
+from sim.cli.loading import loading
 from sim.cli.output_file import write_output
 from sim.cli.runs.known_scenarios import known_scenarios
 from sim.cli.terminal.spinner import say
@@ -122,6 +122,9 @@ def checklist(
             *(("--topology", str(topology_path)) if topology_path else ()),
             *(("--report", str(reports)) if reports != _REPORTS else ()),
         )
+
+    with loading():
+        from sim.cli.audit import audit_manifests, audit_rendered  # noqa: PLC0415 - loads all of sim verify
 
     audits = [audit_manifests(manifest, Path.cwd()) for manifest in manifests] or audit_rendered(
         topology_path, environment

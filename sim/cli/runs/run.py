@@ -2,41 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import click
-from rich.console import Console
 
 from sim import acceptance
 from sim.cli import context_options, options
 from sim.cli.grouped_help import GroupedHelp
-from sim.cli.runs.known_scenarios import given_folders, known_scenarios, scenarios_option
-from sim.cli.runs.quiet_view import quiet_output
-from sim.cli.runs.run_view import run_output
+from sim.cli.loading import loading
+from sim.cli.runs.known_scenarios import given_folders, scenarios_option
 from sim.cli.runs.runtime import runtime_option
-from sim.cli.terminal.spinner import is_animated, say
-from sim.cluster.shared.limits import RunLimits
-from sim.documented.backends.preparing import StackOptions
-from sim.documented.checks.judging import exit_code
-from sim.documented.kubernetes.shared.backend import NamedContext
-from sim.documented.record import LeftOut
-from sim.documented.report.summary import leaves_verdict_to_others
-from sim.documented.report.terminal import print_record
-from sim.documented.report.write import PAGE_FILE
-from sim.documented.run.execution import Keep
-from sim.documented.run.expectation import Accepted
-from sim.documented.run.pipeline import RunRequest, run_scenarios
-from sim.documented.run.policy_options import given_policies
-from sim.documented.run.selection import lasting, on_nodes_of_the_target, select
 from sim.errors import BadInput
-from sim.scenario import Scenario
-from sim.scenarios import coverage
-from sim.support.shard_choice import ShardChoice
-from sim.topology.load import read_topology_file
-from sim.topology.model import EnvironmentName, Topology
-from sim.topology.plan.resolver import by_deployment
 
 _OPTION_NAMES = {
     "topology_path": "--topology",
@@ -57,8 +34,6 @@ _REPEATED = (
     "accepted",
 )
 _NOT_ON_A_CONTEXT = (*_WHICH_STACK, "keep", "jobs", "runtime")
-_WORKER = "sim.cli.worker"
-"""The module that the processes of ``--jobs`` run."""
 
 
 @click.command(
@@ -148,152 +123,77 @@ _WORKER = "sim.cli.worker"
 )
 @click.option("--verbose", is_flag=True, help="Without a terminal: print each server, scenario and fault, too.")
 @click.pass_context
-def run(
-    context: click.Context,
-    *,
-    patterns: tuple[str, ...],
-    on: str,
-    topology_path: Path | None,
-    environment: EnvironmentName,
-    limits: str,
-    images: tuple[str, ...],
-    policies: Path | None,
-    no_policies: bool,
-    only: tuple[str, ...],
-    essential: bool,
-    reuse: bool,
-    stack: str | None,
-    project: str | None,
-    context_name: str | None,
-    dry_run: bool,
-    print_role: bool,
-    disposable: tuple[str, ...],
-    time_limit: float,
-    probe_image: str,
-    probe_user: int | None,
-    keep: str,
-    minutes: float | None,
-    jobs: int | None,
-    shard: str | None,
-    serial: bool,
-    seed: int | None,
-    runtime: str,
-    strict: bool,
-    accepted: Path | None,
-    reports: Path,
-    verbose: bool,
-) -> None:
+def run(context: click.Context, /, **arguments: Any) -> None:
     """Run the scenarios that match (all by default), evaluate the results and write a report."""
-    context_options.refuse_misuse(context_name, _NOT_ON_A_CONTEXT)
-    _reject_conflicting_options(reuse=reuse, stack=stack, runtime=runtime, compose=project is not None, jobs=jobs or 1)
-    if on == "kubernetes" and (runtime != "docker" or project is not None):
-        other = f"--runtime {runtime}" if project is None else "--compose"
-        raise BadInput("--on kubernetes names the platform to run on.", next_step=f"omit {other} or --on")
-    _reject_unused_options(context, reuse=reuse, compose=project is not None)
-
-    def choose(topology: Topology) -> Sequence[Scenario]:
-        known = known_scenarios(topology)
-        chosen = select(known, patterns, essential_only=essential)
-        if not chosen:
-            raise BadInput("None of the matching scenarios is essential.", next_step="omit --essential")
-        # One that is named stays, so that the run says why it is skipped.
-        not_essential = [one for name, one in known.items() if name in patterns and one not in chosen]
-        return (*map(on_nodes_of_the_target, lasting(chosen, minutes)), *not_essential)
-
-    request = RunRequest(
-        choose=choose,
-        options=StackOptions(
-            topology_path,
-            environment,
-            options.split_names(*only),
-            environment_limits=limits == "environment",
-            enforce_limits=limits != "none",
-            images=_images(images, topology_path),
-            enforce_policies=not no_policies,
-            policies=given_policies(policies, say, none=no_policies),
-        ),
-        reports=reports,
-        seed=seed,
-        backend="compose" if project is not None else on if on == "kubernetes" else runtime,
-        strict=strict,
-        keep=Keep(keep),
-        jobs=jobs,
-        worker=_WORKER,
-        serial=serial,
-        reuse=reuse or project is not None,
-        stack=stack if project is None else project,
-        untested=_untested_alerts,
-        to_repeat=tuple(_options_to_repeat(context)),
-        shard=None if shard is None else ShardChoice.parse(shard),
-        named=frozenset(patterns),
-        essential=essential,
-        whole=not patterns,
-        accepted=Accepted.read(accepted),
+    reuse, compose = arguments["reuse"], arguments["project"] is not None
+    context_options.refuse_misuse(arguments["context_name"], _NOT_ON_A_CONTEXT)
+    _reject_conflicting_options(
+        on=arguments["on"],
+        runtime=arguments["runtime"],
+        stack=arguments["stack"],
+        reuse=reuse,
+        compose=compose,
+        jobs=arguments["jobs"] or 1,
     )
-    if context_name or print_role:
-        backend = NamedContext(
-            environment, RunLimits(time_limit, probe_image=probe_image, probe_user=probe_user), say, disposable
-        )
-        request = replace(request, backend=backend, reuse=True, stack=context_name)
-        if dry_run or print_role:
-            from sim.cli.runs import run_on_context  # noqa: PLC0415 - loads the drivers
+    _reject_unused_options(context, reuse=reuse, compose=compose)
+    with loading():
+        from sim.cli.runs.run_request import run_and_report  # noqa: PLC0415 - not for --help or a wrong option
 
-            (run_on_context.print_role if print_role else run_on_context.print_dry_run)(backend, request)
-            return
-    is_quiet = not (verbose or is_animated())
-    with quiet_output() if is_quiet else run_output() as output:
-        record = run_scenarios(request, output)
-    print_record(Console(), record, reports / record.run_id / PAGE_FILE, announced=True, brief=is_quiet)
-    context.exit(0 if leaves_verdict_to_others(record) else exit_code(record.verdict))
+    context.exit(run_and_report(_options_to_repeat(context), **arguments))
 
 
-def _options_to_repeat(context: click.Context) -> Iterator[str]:
-    """Yields the options that choose the platform.
+def _options_to_repeat(context: click.Context) -> tuple[str, ...]:
+    """Returns the words of the command line that choose the platform.
 
-    Without these, the report's command would try another platform, where the claim may well hold.
+    Without these, the report's command would run on another platform, where the scenario may well pass.
     """
+    words = []
     for folder in given_folders():
-        yield from ("--scenarios", click.format_filename(folder))
+        words += ["--scenarios", click.format_filename(folder)]
     for option in context.command.params:
         name = str(option.name)
-        if name in _REPEATED and context.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE:
-            given = context.params[name]
-            for value in given if option.multiple else (given,):
-                yield from option.opts[:1] if value is True else (option.opts[0], click.format_filename(value))
+        if name not in _REPEATED or not _is_on_command_line(context, name):
+            continue
+        values = context.params[name] if option.multiple else [context.params[name]]
+        for value in values:
+            words.append(option.opts[0])
+            if value is not True:  # a flag has no value
+                words.append(click.format_filename(value))
+    return tuple(words)
 
 
-def _untested_alerts(topology: Topology, chosen: Sequence[Scenario]) -> tuple[LeftOut, ...]:
-    """Prints which alerts of the topology are triggered, and returns those that no scenario triggers."""
-    alerts = coverage(topology, chosen)
-    if alerts is None:
-        return ()
-    say(str(alerts))
-    return alerts.left_out()
-
-
-def _reject_conflicting_options(*, reuse: bool, stack: str | None, runtime: str, compose: bool, jobs: int) -> None:
-    """Rejects contradicting options: each of these says where to run."""
+def _reject_conflicting_options(
+    *, on: str, runtime: str, stack: str | None, reuse: bool, compose: bool, jobs: int
+) -> None:
+    """Raises BadInput for options that name different places to run."""
     if stack and not reuse:
         raise BadInput("--stack names a stack that is up.", next_step="add --reuse")
     if reuse and jobs > 1:
         raise BadInput("--jobs starts stacks of its own, and --reuse has one.", next_step="omit --jobs or --reuse")
-    if compose and (reuse or runtime != "docker" or jobs > 1):
-        other = "--reuse" if reuse else "--jobs" if jobs > 1 else f"--runtime {runtime}"
-        raise BadInput("--compose names the one platform to run on.", next_step=f"omit {other}")
+    if compose:
+        is_given = {"--reuse": reuse, "--jobs": jobs > 1, f"--runtime {runtime}": runtime != "docker"}
+        for option, given in is_given.items():
+            if given:
+                raise BadInput("--compose names the one platform to run on.", next_step=f"omit {option}")
+    if on == "kubernetes" and (compose or runtime != "docker"):
+        option = "--compose" if compose else f"--runtime {runtime}"
+        raise BadInput("--on kubernetes names the platform to run on.", next_step=f"omit {option} or --on")
 
 
 def _reject_unused_options(context: click.Context, *, reuse: bool, compose: bool) -> None:
-    """Rejects options that would have no effect, instead of ignoring them."""
-    fixed = ("environment", "limits", "images", "policies", "no_policies", "only") if reuse or compose else ()
-    document = ("topology_path",) if reuse else ()  # a Compose project does not contain its topology
-    unused = ("keep",) if reuse or compose else ()
-    for name in (*fixed, *document, *unused):
-        if context.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE:
+    """Raises BadInput for options that a running stack or Compose project has decided, instead of ignoring them."""
+    if not (reuse or compose):
+        return
+    decided = ["environment", "limits", "images", "policies", "no_policies", "only"]
+    if reuse:  # a Compose project does not contain its topology
+        decided.append("topology_path")
+    decided.append("keep")
+    for name in decided:
+        if _is_on_command_line(context, name):
             option = _OPTION_NAMES.get(name, f"--{name}")
             why = "the project that is up decides it" if compose else "the stack that is up decides it"
             raise BadInput(f"{option} would change nothing here: {why}.", next_step=f"omit {option}")
 
 
-def _images(given: Sequence[str], topology_path: Path | None) -> Mapping[str, str]:
-    """Deployment → image, from ``--image``."""
-    return by_deployment(options.named_images(given), read_topology_file(topology_path).topology) if given else {}
+def _is_on_command_line(context: click.Context, name: str) -> bool:
+    return context.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import click
 
-from sim.documented.backends.table import runtimes
+from sim.cli.loading import loading
 from sim.errors import BadInput
 
 
 def _require_known(_context: click.Context, _option: click.Parameter, name: str) -> str:
+    with loading():
+        from sim.documented.backends.table import runtimes  # noqa: PLC0415 - not for --help
+
     if name not in runtimes():
         raise BadInput(f"There is no runtime {name!r}.", next_step=f"--runtime {' or '.join(runtimes())}")
     return name

@@ -62,8 +62,8 @@ def env(*, name: str | None, stack: str | None, output_format: str) -> None:
     """  # noqa: D301 - the control character makes click keep the line breaks below it
     from sim.stacks.inventory import meant_manifests  # noqa: PLC0415 - slow to load
 
-    own = meant_manifests(stack)
-    variables = _of_manifests(own, name) if own else _of_documented(stack, name)
+    manifests_stack = meant_manifests(stack)
+    variables = _of_manifests(manifests_stack, name) if manifests_stack else _of_documented(stack, name)
     with unredacted():
         click.echo(_FORMATS[output_format](variables))
 
@@ -80,36 +80,32 @@ def _of_manifests(stack_id: str, name: str | None) -> Mapping[str, str]:
 
 
 def _of_documented(stack: str | None, name: str | None) -> Mapping[str, str]:
-    from sim.documented.servers.planning.connections import server_variables, service_variables, stack_variables  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.engine.connection import connect  # noqa: PLC0415
+    from sim.documented.servers.planning.connections import server_variables, service_variables, stack_variables  # noqa: PLC0415 - not for --help
+    from sim.engine.local_socket import connect_for_listing  # noqa: PLC0415
     from sim.stacks.inventory import published_ports, resolve_stack_id  # noqa: PLC0415
     from sim.stacks.saved import state  # noqa: PLC0415
     from sim.topology.plan.resolver import server_called  # noqa: PLC0415
 
-    client = connect()
-    found = state.load(resolve_stack_id(stack))
+    client = connect_for_listing()
+    saved = state.load(resolve_stack_id(stack))
     try:
-        ports = published_ports(client, found.id)
+        ports = published_ports(client, saved.id)
     except OSError as error:
         raise RigError("The engine does not answer.", evidence=str(error)[:500], next_step="sim doctor") from error
 
     def published(server: str, port: int) -> int:
-        pod = found.plan.server(server).pod
+        pod = saved.plan.server(server).pod
         if pod not in ports:
             raise Unreachable(
                 f"{server} has no published ports.",
                 evidence="its pod does not run",
-                next_step=f"sim up --stack {found.id}",
+                next_step=f"sim up --stack {saved.id}",
             )
         return ports[pod][port]
 
     if name is None:
-        variables = stack_variables(found.plan, published, found.secrets)
-    else:
-        server = server_called(name, found.plan)
-        variables = (
-            service_variables(found.plan, server, published, found.secrets)
-            if server.kind == "service" or not server.keeps_contract
-            else server_variables(server, published, found.secrets)
-        )
-    return variables
+        return stack_variables(saved.plan, published, saved.secrets)
+    server = server_called(name, saved.plan)
+    if server.kind == "service" or not server.keeps_contract:
+        return service_variables(saved.plan, server, published, saved.secrets)
+    return server_variables(server, published, saved.secrets)

@@ -5,16 +5,15 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 from contextlib import suppress
+from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from sim.cli import options
+from sim.cli.loading import loading
 from sim.cli.terminal.consent import yes_option
 from sim.cli.terminal.spinner import say, spinner
-from sim.documented.containers.resuming import has_stopped_parts
-from sim.documented.containers.stack import DocumentedStack
-from sim.documented.record import plain
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput, NotReady
 from sim.stacks.reset_report import FILES, LIMITS, POLICIES, SETTINGS
 from sim.support.wrapping import wrapped
@@ -58,13 +57,16 @@ def reset(context: click.Context, *, stack: str | None, yes: bool, as_json: bool
     A stack of sim up PATH returns to the files of its first start, and its pods restart. If a test run has not given
     your data back, it returns to that instead. Right after an interrupted save, it only finishes that.
     """
-    from sim.cli.stack.other_project import require_only_candidate, require_own_stack  # noqa: PLC0415
-    from sim.cli.stack.resuming import resume_stack  # noqa: PLC0415
-    from sim.develop.opening import has_stopped, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.stacks.inventory import meant_manifests  # noqa: PLC0415
-    from sim.stacks.saved import freshness, state  # noqa: PLC0415
-    from sim.stacks.saved.checkpoints import take_notes  # noqa: PLC0415
-    from sim.testing.any_stack import meant_stack, open_meant  # noqa: PLC0415 - drivers are imported only when needed
+    with loading():
+        from sim.cli.stack.other_project import require_only_candidate, require_own_stack  # noqa: PLC0415
+        from sim.cli.stack.resuming import resume_stack  # noqa: PLC0415
+        from sim.develop.opening import has_stopped, runs_manifests  # noqa: PLC0415
+        from sim.documented.containers.resuming import has_stopped_parts  # noqa: PLC0415
+        from sim.documented.containers.stack import DocumentedStack  # noqa: PLC0415
+        from sim.stacks.inventory import meant_manifests  # noqa: PLC0415
+        from sim.stacks.saved import freshness, state  # noqa: PLC0415
+        from sim.stacks.saved.checkpoints import take_notes  # noqa: PLC0415
+        from sim.testing.any_stack import meant_stack, open_meant  # noqa: PLC0415
 
     require_only_candidate("sim reset", meant_stack(stack), is_named=bool(stack))
     require_own_stack("sim reset", meant_stack(stack), is_named=bool(stack), yes=yes)
@@ -121,7 +123,7 @@ def _document(stack: str, done: Reset) -> dict[str, Any]:
         "canaries": done.canaries,
         "unseen": list(done.unseen),
         "unknown": list(done.unknown),
-        "parts": plain(done.parts),
+        "parts": [asdict(part) for part in done.parts],
     }
 
 

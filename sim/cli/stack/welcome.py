@@ -126,47 +126,49 @@ class Welcome:
 def welcome(stack: str, plan: Plan, rows: Sequence[ServerRow]) -> Welcome:
     """Built from the servers that are ready; the first of several replicas is used."""
     facts = {server.name: server.facts for server in plan.servers}
-    own = {server.name for server in plan.servers if not server.keeps_contract}
+    users_programs = {server.name for server in plan.servers if not server.keeps_contract}
     ready = [row for row in rows if row.state == "ready"]
-    brokers = [row for row in ready if row.kind == "rabbitmq"]
-    administrators = [facts[row.name] for row in ready if "admin_email" in facts[row.name]]
-    consoles = {
-        name: url
-        for kind, row in KINDS.items()
-        if row.console
-        for name, port in [row.console]
-        if (url := _url(ready, kind, port))
-    }
+
+    secure = administrator = broker_login = None
+    shop_services, own_services, own_gateway = set(), [], False
+    for row in ready:
+        server_facts = facts[row.name]
+        if administrator is None and "admin_email" in server_facts:
+            administrator = SuggestedLogin(server_facts["admin_email"], server_facts["admin_password_secret"])
+        if row.kind == "traefik" and secure is None:
+            secure = SecureAddress(server_facts["host"], row.ports["https"], authority_file(stack))
+        elif row.kind == "rabbitmq" and broker_login is None:
+            broker_login = SuggestedLogin(server_facts["admin_user"], server_facts["admin_password_secret"])
+        elif row.kind == "gateway" and row.name in users_programs:
+            own_gateway = True
+        elif row.kind == "service" and row.name not in users_programs:
+            shop_services.add(server_facts["service"])
+        elif row.kind == "service" and "http" in row.ports:
+            own_services.append(server_facts["service"])
+
     return Welcome(
         stack=stack,
         gateway=_url(ready, "gateway", "http"),
-        secure=next(
-            (
-                SecureAddress(facts[row.name]["host"], row.ports["https"], authority_file(stack))
-                for row in ready
-                if row.kind == "traefik"
-            ),
-            None,
-        ),
-        has_goods={facts[row.name]["service"] for row in ready if row.kind == "service" and row.name not in own}
-        >= _SHOP,
-        administrator=SuggestedLogin(administrators[0]["admin_email"], administrators[0]["admin_password_secret"])
-        if administrators
-        else None,
+        secure=secure,
+        has_goods=shop_services >= _SHOP,
+        administrator=administrator,
         broker=_url(ready, "rabbitmq", "management"),
-        broker_login=SuggestedLogin(
-            facts[brokers[0].name]["admin_user"], facts[brokers[0].name]["admin_password_secret"]
-        )
-        if brokers
-        else None,
-        consoles=consoles,
-        own_gateway=any(row.name in own for row in ready if row.kind == "gateway"),
-        own_services=tuple(
-            facts[row.name]["service"]
-            for row in ready
-            if row.kind == "service" and row.name in own and "http" in row.ports
-        ),
+        broker_login=broker_login,
+        consoles=_consoles(ready),
+        own_gateway=own_gateway,
+        own_services=tuple(own_services),
     )
+
+
+def _consoles(ready: Sequence[ServerRow]) -> dict[str, str]:
+    """Returns the URL of each web console by its name."""
+    consoles = {}
+    for kind in KINDS.values():
+        if kind.console:
+            name, port = kind.console
+            if url := _url(ready, kind.name, port):
+                consoles[name] = url
+    return consoles
 
 
 def _url(ready: Iterable[ServerRow], kind: str, port: str) -> str:

@@ -6,20 +6,18 @@ also imports all that creates, resets and removes pods, which takes longer than 
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-
-import docker
-from docker.errors import DockerException
 
 from sim.documented.servers.kind import ExecReadiness
 from sim.documented.servers.kinds import KINDS
 from sim.documented.servers.readiness import ready_probe
 from sim.engine import labels
-from sim.engine.connection import engine_message, no_answer
+from sim.engine.connection import connect, engine_message, no_answer
+from sim.engine.local_socket import ContainerLister
 from sim.errors import Unreachable
-from sim.servers.endpoint import Endpoint
+from sim.servers.endpoint import Endpoint, Exec, Probe
 from sim.stacks.inventory import published_ports, server_states
 from sim.stacks.rows import PROBED_AT_ONCE, server_row
 from sim.stacks.saved.state import StackState
@@ -27,32 +25,46 @@ from sim.stacks.server_rows import ServerRow
 from sim.topology.plan.model import LOOPBACK, ServerSpec
 
 
-def probed_rows(client: docker.DockerClient, saved: StackState) -> tuple[ServerRow, ...]:
-    """In the plan's order. Raises RigError when the engine does not answer."""
+def probed_rows(client: ContainerLister, saved: StackState) -> tuple[ServerRow, ...]:
+    """Probes all servers at once, and returns their rows in the plan's order.
+
+    Raises RigError when the engine does not answer.
+    """
+    servers = saved.plan.servers
     states = server_states(client, saved.id, saved.plan)
     try:
         ports = published_ports(client, saved.id)
     except OSError as error:
         raise no_answer(error) from error
     ready_s = {span.server: span.ready_s for span in saved.spans}
+    execute = _executor(saved.id) if any(map(_is_probed_by_command, servers)) else None
 
-    def row(server: ServerSpec) -> ServerRow:
-        endpoints = partial(_endpoints, server, ports)
-        probe = ready_probe(
-            server,
-            lambda port: endpoints()[server.port(port).number],
-            saved.secrets,
-            partial(_execute, client, saved.id),
-        )
-        # A server whose pause container has exited runs on, without a network.
-        state = "unreachable" if states[server.name] == "running" and server.pod not in ports else states[server.name]
-        return server_row(server, state, endpoints, probe, ready_s.get(server.name))
-
-    # A command in a container is the slowest probe. Started first, it runs while the other probes import their drivers.
-    ordered = sorted(saved.plan.servers, key=lambda server: not isinstance(KINDS[server.kind].readiness, ExecReadiness))
     with ThreadPoolExecutor(PROBED_AT_ONCE) as pool:
-        rows = {found.name: found for found in pool.map(row, ordered)}
-    return tuple(rows[server.name] for server in saved.plan.servers)
+        rows = {}
+        # A command in a container is the slowest probe. Started first, it runs while the others import their drivers.
+        for server in sorted(servers, key=_is_probed_by_command, reverse=True):
+            state = states[server.name]
+            if state == "running" and server.pod not in ports:
+                state = "unreachable"  # its pause container has exited, so it runs on without a network
+            endpoints = partial(_endpoints, server, ports)
+            probe = _probe(server, endpoints, saved.secrets, execute)
+            rows[server.name] = pool.submit(server_row, server, state, endpoints, probe, ready_s.get(server.name))
+    return tuple(rows[server.name].result() for server in servers)
+
+
+def _is_probed_by_command(server: ServerSpec) -> bool:
+    if server.program and server.program.readiness:
+        return bool(server.program.readiness.command)
+    return isinstance(KINDS[server.kind].readiness, ExecReadiness)
+
+
+def _probe(
+    server: ServerSpec,
+    endpoints: Callable[[], Mapping[int, Endpoint]],
+    secrets: Mapping[str, str],
+    execute: Exec | None,
+) -> Probe:
+    return ready_probe(server, lambda port: endpoints()[server.port(port).number], secrets, execute)
 
 
 def _endpoints(server: ServerSpec, ports: Mapping[str, Mapping[int, int]]) -> Mapping[int, Endpoint]:
@@ -61,12 +73,18 @@ def _endpoints(server: ServerSpec, ports: Mapping[str, Mapping[int, int]]) -> Ma
     return {number: Endpoint(LOOPBACK, port) for number, port in ports[server.pod].items()}
 
 
-def _execute(
-    client: docker.DockerClient, stack_id: str, server: str, argv: Sequence[str], environment: Mapping[str, str]
-) -> tuple[int, str]:
-    try:
-        container = client.containers.get(labels.container_name(stack_id, server))
-        result = container.exec_run(list(argv), environment=dict(environment))
-    except (DockerException, OSError) as error:
-        raise Unreachable(f"{server} cannot run a command now.", evidence=engine_message(error)) from error
-    return int(result.exit_code), result.output.decode(errors="replace")
+def _executor(stack_id: str) -> Exec:
+    """Returns a function that runs a command in a server's container."""
+    from docker.errors import DockerException  # noqa: PLC0415 - slow to load, and only such probes need it
+
+    client = connect()
+
+    def execute(server: str, argv: Sequence[str], environment: Mapping[str, str]) -> tuple[int, str]:
+        try:
+            container = client.containers.get(labels.container_name(stack_id, server))
+            result = container.exec_run(list(argv), environment=dict(environment))
+        except (DockerException, OSError) as error:
+            raise Unreachable(f"{server} cannot run a command now.", evidence=engine_message(error)) from error
+        return int(result.exit_code), result.output.decode(errors="replace")
+
+    return execute

@@ -18,7 +18,6 @@ from sim.errors import Refused, RigError, Unreachable
 from sim.servers.answers import AccessAnswer
 from sim.servers.endpoint import Endpoint, Exec, PortLookup, Probe
 from sim.servers.listening import NO_GREETING, why_not_listening
-from sim.servers.web import http_get
 from sim.topology.plan.model import ReadinessCheck, ServerSpec
 
 _GREETING_TIMEOUT_S = 0.2
@@ -60,6 +59,7 @@ def protocol_probe_of(kind: Kind) -> ProbeFactory | None:
 
 def _own_probe(server: str, check: ReadinessCheck, endpoint: PortLookup, execute: Exec | None) -> Probe:
     """The check that the topology gives a program, judged as a kubelet would."""
+    from sim.servers.web import http_get  # noqa: PLC0415 - slow to load, and data servers are probed without it
 
     def answers() -> str | None:
         try:
@@ -76,6 +76,8 @@ def _own_probe(server: str, check: ReadinessCheck, endpoint: PortLookup, execute
 
 
 def _http_probe(readiness: HttpReadiness, endpoint: PortLookup) -> Probe:
+    from sim.servers.web import http_get  # noqa: PLC0415 - slow to load, and data servers are probed without it
+
     port, path = readiness
 
     def answers() -> str | None:

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-import sim.cli.runs.judge
+import sim.cli.runs.judge_scenarios
 from sim.cli.runs.judge import judge
 from sim.documented.checks.closing import verdict_of
 from sim.documented.checks.judging import judge_history, judge_run
@@ -38,7 +38,7 @@ PRODUCT_SCENARIO = replace(SCENARIO, name="conformance/console", needs=("object-
 def directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A run that passed, with two scenarios; a stand-in image cannot prove the claim of the second."""
     scenarios = {s.name: s for s in (SCENARIO, PRODUCT_SCENARIO)}
-    monkeypatch.setattr(sim.cli.runs.judge, "known_scenarios", lambda: scenarios)
+    monkeypatch.setattr(sim.cli.runs.judge_scenarios, "known_scenarios", lambda: scenarios)
     run = tmp_path / "reports" / "20261103T091502Z"
     run.mkdir(parents=True)
     history = History(run / HISTORY_FILE)
@@ -88,7 +88,9 @@ def test_another_verdict_or_number_is_a_difference_and_other_wording_is_not(
     directory: Path, monkeypatch: pytest.MonkeyPatch, verdict: Verdict, reasons: list[str]
 ) -> None:
     changed = replace(SCENARIO, claim="Every database is there", source="the manual", judge=lambda _: verdict)
-    monkeypatch.setattr(sim.cli.runs.judge, "known_scenarios", lambda: {s.name: s for s in (changed, PRODUCT_SCENARIO)})
+    monkeypatch.setattr(
+        sim.cli.runs.judge_scenarios, "known_scenarios", lambda: {s.name: s for s in (changed, PRODUCT_SCENARIO)}
+    )
     document = json.loads(CliRunner().invoke(judge, [str(directory), "--json"]).stdout)
     assert [difference["reason"] for difference in document["differences"]] == reasons
 

@@ -68,6 +68,19 @@ def test_command_imports_no_driver_and_no_locust(words: tuple[str, ...], tmp_pat
     assert not imported & {"locust", "gevent", "testcontainers", "pika", "pymysql", "redis", "minio"}
 
 
+@pytest.mark.parametrize("command", ["run", "judge", "up", "reset", "checklist", "compare"])
+def test_help_imports_no_scenario_and_no_driver(command: str, tmp_path: Path) -> None:
+    imported = _imported_by(tmp_path, command, "--help")
+    assert "click" in imported
+    assert not imported & {"sim.scenarios.failover.table", "sim.verify.pipeline", "docker", "redis"}
+
+
+def test_listing_scenarios_imports_no_driver_of_a_server(tmp_path: Path) -> None:
+    imported = _imported_by(tmp_path, "list")
+    assert "sim.scenarios.failover.table" in imported
+    assert not imported & {"docker", "pika", "pymysql", "redis", "minio"}
+
+
 def test_docs_has_every_page_of_the_repository() -> None:
     written = {path for folder in ("sim", "docs", "compose") for path in (_REPOSITORY / folder).rglob("*.md")}
     assert written <= {_REPOSITORY / path for path in PAGES.values()}, "move it to docs/"

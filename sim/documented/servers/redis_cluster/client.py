@@ -11,7 +11,8 @@ from contextlib import suppress
 from typing import Any
 
 from sim.documented.servers.connector import Connector
-from sim.documented.servers.redis_cluster.ledger_store import ClusterLedgerStore, WriteMode
+from sim.documented.servers.redis_cluster.ledger_store import ClusterLedgerStore
+from sim.documented.servers.redis_cluster.write_mode import WriteMode
 from sim.errors import Refused, RigError, Unreachable
 from sim.servers.redis import membership
 from sim.servers.redis.client import client_of, map_driver_errors

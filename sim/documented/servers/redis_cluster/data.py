@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import closing
 
 from sim.documented.servers.redis_cluster.client import RedisCluster
-from sim.documented.servers.redis_cluster.ledger_store import WriteMode
+from sim.documented.servers.redis_cluster.write_mode import WriteMode
 from sim.history import Outcome
 from sim.servers.data_parts import DataPart
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Protocol
 
-from sim.documented.servers.redis_cluster.ledger_store import WriteMode
+from sim.documented.servers.redis_cluster.write_mode import WriteMode
 from sim.servers.ledger_store import LedgerStore
 from sim.servers.redis.membership import Shard
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from sim.documented.servers.redis_cluster.ledger_store import WriteMode
 from sim.documented.servers.redis_cluster.plan import NODE_TIMEOUT_S
+from sim.documented.servers.redis_cluster.write_mode import WriteMode
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.servers.protocols.messaging_protocol import OperationResult

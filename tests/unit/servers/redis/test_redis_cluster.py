@@ -8,8 +8,8 @@ import pytest
 
 from sim.clock import SteppedClock
 from sim.documented.servers.planning.connections import stack_variables
-from sim.documented.servers.redis_cluster.ledger_store import WriteMode
 from sim.documented.servers.redis_cluster.plan import KIND
+from sim.documented.servers.redis_cluster.write_mode import WriteMode
 from sim.history import Outcome
 from sim.policies.objects import Protocol
 from sim.policies.verdict import oracle_of
