@@ -23,7 +23,7 @@ HEAL = "heal"
 
 _POLL_S = 0.05
 _POLL_SHARE = 0.01
-"""Of the time waited so far: asking often takes the cores that a slow start needs."""
+"""The pause grows to this share of the time waited so far: frequent checks take CPU time from a slow start."""
 _EFFECT_DEADLINE_S = 5.0
 
 
@@ -42,7 +42,7 @@ class Handle(Protocol):
         /,
     ) -> None: ...
     def leave(self, options: str = "") -> None:
-        """Keep the fault active after this process ends, until it is healed by hand."""
+        """Keeps the fault active after this process ends, until it is healed by hand."""
         ...
 
 
@@ -55,7 +55,7 @@ class Fault(Protocol):
     def target(self) -> str: ...
 
     def inject(self, context: ScenarioContext) -> Handle:
-        """Prepare the fault; it starts when the handle is entered.
+        """Prepares the fault; it starts when the handle is entered.
 
         Records two observations of the operation ``fault``, for the injection and for the healing: OK when its effect
         was verified, FAILED otherwise. Raises RigError when the fault could not be healed.
@@ -86,7 +86,7 @@ class FaultStep:
 
 
 class ActiveFaultHandle(AbstractContextManager[bool]):
-    """Returned by every fault's ``inject``.
+    """Injects a fault when it is entered, and heals it on exit. Every fault's ``inject`` returns one.
 
     Its undo steps are stored from before the injection until it is healed, so that another process can apply them.
     """
@@ -102,7 +102,7 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
         self._context = context
         self._name = name
         self._target = target
-        self._break_it, self.fix_it = halves
+        self._injection, self.fix_it = halves
         self._fault = ActiveFault(
             fault=name,
             targets=tuple(target.split(",")),
@@ -113,7 +113,7 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
     def __enter__(self) -> bool:
         self._context.control.record_fault(self._fault)
         try:
-            return self._take(self._break_it, INJECT).seen
+            return self._run_step(self._injection, INJECT).seen
         except BaseException:
             self._heal()  # for example an interrupt between the action and the check
             raise
@@ -127,22 +127,21 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
         self._heal()
 
     def add_undo_steps(self, steps: Iterable[UndoStep]) -> None:
-        """For those that only the injection reveals."""
+        """Stores further undo steps, which only the injection has revealed."""
         self._context.control.clear_fault(self._fault)
         self._fault = replace(self._fault, undo_steps=(*self._fault.undo_steps, *steps))
         self._context.control.record_fault(self._fault)
 
     def leave(self, options: str = "") -> None:
+        """Marks the stored fault as injected by hand, so that no later command heals it unasked."""
         control = self._context.control
-        kept = self._fault
-        control.clear_fault(kept)
-        control.record_fault(
-            ActiveFault(kept.fault, kept.targets, kept.undo_steps, kept.began_at, by_hand=True, options=options)
-        )
+        control.clear_fault(self._fault)
+        control.record_fault(replace(self._fault, by_hand=True, options=options))
 
     def _heal(self) -> None:
+        """Heals the fault, and forgets its undo steps. Raises RigError, and keeps them, if it has not recovered."""
         began_s = self._context.clock.now_s()
-        healed = self._take(self.fix_it, HEAL)
+        healed = self._run_step(self.fix_it, HEAL)
         if not healed.seen:
             waited_s = self._context.clock.now_s() - began_s
             raise RigError(
@@ -152,30 +151,25 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
             )
         self._context.control.clear_fault(self._fault)
 
-    def _take(self, step: FaultStep, phase: str) -> EffectCheck:
-        """Run the action and wait for its effect; record both with the time of the action."""
+    def _run_step(self, step: FaultStep, phase: str) -> EffectCheck:
+        """Runs the action and waits for its effect. Records both with the time of the action."""
         context = self._context
         began_s = context.clock.now_s()
         try:
             step.act(context.control)
             check = wait_for_effect(context, step.check, step.deadline_s)
         except SimError as error:
-            check = EffectCheck(seen=False, evidence=str(error), detail={"rig_error": True} if phase == HEAL else {})
-        effect_after_s = round(context.clock.now_s() - began_s, 4)
-        context.record_at(
-            began_s,
-            FAULT,
-            self._target,
-            Outcome.OK if check.seen else Outcome.FAILED,
-            actor="fault",
-            **{
-                **check.detail,
-                "name": self._name,
-                "phase": phase,
-                "evidence": check.evidence,
-                "effect_after_s": effect_after_s,
-            },
-        )
+            blame = {"rig_error": True} if phase == HEAL else {}
+            check = EffectCheck(seen=False, evidence=str(error), detail=blame)
+        detail = {
+            **check.detail,
+            "name": self._name,
+            "phase": phase,
+            "evidence": check.evidence,
+            "effect_after_s": round(context.clock.now_s() - began_s, 4),
+        }
+        outcome = Outcome.OK if check.seen else Outcome.FAILED
+        context.record_at(began_s, FAULT, self._target, outcome, actor="fault", **detail)
         return check
 
 
@@ -201,22 +195,32 @@ def heal_by(
 def wait_for_effect(
     context: ScenarioContext, check: Callable[[Control], EffectCheck], deadline_s: float
 ) -> EffectCheck:
-    """The last answer of ``check``. For a server that is starting, the deadline counts from its log's last news."""
+    """Repeats ``check`` until it sees the effect or the deadline has passed, and returns its last answer.
+
+    For a server that is starting, the deadline counts from the last new line in its log.
+    """
     clock, control = context.clock, context.control
     began_s = clock.now_s()
     stalls: dict[str, LogStall] = {}
 
-    def new_log(server: str) -> str:
-        """Without its earlier starts, beside which this one would tell nothing new."""
+    def log_since_start(server: str) -> str:
+        """Omits the server's earlier starts, beside which the lines of this one would not look new."""
         with suppress(Unreachable):  # the next check says what has become of it
             return "\n".join(line for _, line in control.log_lines_since(server, began_s))
         return ""
 
-    while not (found := check(control)).seen:
+    def has_timed_out(starting: str, now_s: float) -> bool:
+        if not starting:
+            return now_s > began_s + deadline_s
+        if starting not in stalls:
+            stalls[starting] = LogStall(now_s, deadline_s, partial(log_since_start, starting))
+        return stalls[starting].stalled(now_s)
+
+    while True:
+        effect = check(control)
+        if effect.seen:
+            return effect
         now_s = clock.now_s()
-        if found.starting and found.starting not in stalls:
-            stalls[found.starting] = LogStall(now_s, deadline_s, partial(new_log, found.starting))
-        if stalls[found.starting].stalled(now_s) if found.starting else now_s > began_s + deadline_s:
-            break
+        if has_timed_out(effect.starting, now_s):
+            return effect
         clock.sleep_s(max(_POLL_S, _POLL_SHARE * (now_s - began_s)))
-    return found

@@ -1,4 +1,4 @@
-"""What commands, faults and scenarios do to containers on sim's own nodes."""
+"""Kills, stops, pauses, limits and inspects the containers on sim's own nodes, for commands, faults and scenarios."""
 
 from __future__ import annotations
 
@@ -33,7 +33,10 @@ _EXIT_OF_SIGKILL = 137
 
 
 class ClusterControl(PodView, StackEngine):
-    """A kubelet restarts a container that has ended, so after ``kill`` and ``stop`` its node waits for ``start``."""
+    """Controls the servers of a stack that runs as pods.
+
+    A kubelet would restart a container at once. So ``kill`` and ``stop`` hold that restart back until ``start``.
+    """
 
     def __init__(
         self, client: docker.DockerClient, running: RunningCluster, plan: Plan, secrets: Mapping[str, str]
@@ -43,10 +46,11 @@ class ClusterControl(PodView, StackEngine):
         self._running = running
         self._nodes = NodePods(client, running.cluster)
         self._namespaces = self._nodes.namespaces(self.pods.of)
-        self._held: set[str] = set()
-        self._killed: set[str] = set()
+        self._held_servers: set[str] = set()  # whose restart is held back
+        self._killed_containers: set[str] = set()
 
     def _main(self, server: str, *, fresh: bool = True) -> tuple[Object, Object]:
+        """Returns the server's pod, and the status of its main container."""
         pod = self.pods.of(server, fresh=fresh)
         return pod, main_status(pod, self._plan.server(server))
 
@@ -56,24 +60,25 @@ class ClusterControl(PodView, StackEngine):
         if reported.state != "running":
             return reported
         pod, status = self._main(server, fresh=False)
-        group = self._nodes.group(pod, status)
-        if not (pid := group.pid()):
-            code = _EXIT_OF_SIGKILL if container_id(status) in self._killed else None
+        cgroup = self._nodes.group(pod, status)
+        pid = cgroup.pid()
+        if not pid:
+            code = _EXIT_OF_SIGKILL if container_id(status) in self._killed_containers else None
             return replace(reported, state="exited", exit_code=code)
-        limits = group.limits()
-        state = "paused" if group.is_frozen() else "running"
+        limits = cgroup.limits()
+        state = "paused" if cgroup.is_frozen() else "running"
         return replace(
             reported, state=state, pid=pid, memory_limit_bytes=limits.memory_bytes, cpu_limit_cores=limits.cpu_cores
         )
 
     def usage(self, server: str) -> Usage:
-        """The CPU time is the pod's, which goes on counting when its container is replaced."""
+        """Returns the container's memory and the pod's CPU time, which goes on counting across restarts."""
         pod, status = self._main(server, fresh=False)
-        whole = self._nodes.group(pod).usage()
-        own = self._nodes.group(pod, status).usage()
-        if whole is None:
+        of_pod = self._nodes.group(pod).usage()
+        of_container = self._nodes.group(pod, status).usage()
+        if of_pod is None:
             raise RigError(f"The pod of {server} has no cgroup.", next_step="sim cluster status")
-        return replace(own or Usage(0, 0), cpu_s=whole.cpu_s)
+        return replace(of_container or Usage(0, 0), cpu_s=of_pod.cpu_s)
 
     def _stamped(self, server: str, *, since: datetime | None = None, tail: int | None = None) -> list[str]:
         """Reads a log from the node's files.
@@ -100,14 +105,16 @@ class ClusterControl(PodView, StackEngine):
 
     def kill(self, server: str, signal: str = "SIGKILL") -> None:
         pod, status = self._main(server)
-        if signal in _ENDING_SIGNALS:
-            self._held.add(server)
-        self._nodes.signal(pod, status, signal, hold=signal in _ENDING_SIGNALS)
+        ends_container = signal in _ENDING_SIGNALS
+        if ends_container:
+            self._held_servers.add(server)
+        self._nodes.signal(pod, status, signal, hold=ends_container)
         if signal == "SIGKILL":
-            self._killed.add(container_id(status))
+            self._killed_containers.add(container_id(status))
             self._has_ended(server, _RESTARTED_S)
 
     def stop(self, server: str) -> None:
+        """Sends SIGTERM, and SIGKILL after the pod's grace period."""
         if self.state(server).state not in {"running", "paused"}:
             return
         grace_s = self._plan.server(server).stop_grace_s
@@ -119,13 +126,20 @@ class ClusterControl(PodView, StackEngine):
         self.kill(server)
 
     def _has_ended(self, server: str, deadline_s: float) -> bool:
-        group = self._nodes.group(*self._main(server, fresh=False))
-        return poll(lambda: not group.pid(), SystemClock(), deadline_s=deadline_s, poll_s=0.02)
+        """Waits for the container's exit, and returns whether that came before the deadline."""
+        cgroup = self._nodes.group(*self._main(server, fresh=False))
+        return poll(lambda: not cgroup.pid(), SystemClock(), deadline_s=deadline_s, poll_s=0.02)
 
     def start(self, server: str) -> None:
+        """Lets the kubelet restart the container, and waits until it runs."""
+
+        def why_not_running() -> str | None:
+            state = self.state(server).state
+            return None if state == "running" else f"its container is {state}"
+
         self._release(server)
         wait_until(
-            lambda: None if (state := self.state(server).state) == "running" else f"its container is {state}",
+            why_not_running,
             f"The kubelet has restarted {server}",
             SystemClock(),
             deadline_s=_RESTARTED_S,
@@ -142,26 +156,24 @@ class ClusterControl(PodView, StackEngine):
         self._nodes.limit(*self._main(server), memory_bytes, cpu_cores)
 
     def release(self) -> None:
-        """Ends its work on the pods.
-
-        Also lets the kubelets restart what is still held, as after a kill that a node refused.
-        """
+        """Ends its work on the pods, and allows the restarts that are still held back, as after a failed kill."""
         super().release()
-        for server in tuple(self._held):
+        for server in tuple(self._held_servers):
             with suppress(SimError):
                 self._release(server)
 
     def _release(self, server: str) -> None:
+        """Allows the kubelet to restart the server's container."""
         self._nodes.release(*self._main(server))
-        self._held.discard(server)
+        self._held_servers.discard(server)
 
     def in_network(self, server: str, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
         return self._namespaces.run(server, argv, stdin)
 
-    def _by_controllers(self, *_arguments: Any, **_options: Any) -> NoReturn:
+    def _reject_pod_change(self, *_arguments: Any, **_options: Any) -> NoReturn:
         raise RigError(
             "On a cluster, pods are added, replaced and removed by its controllers.",
             next_step="change the Deployment through context.cluster, or omit --on kubernetes",
         )
 
-    reserve_pods = release_pods = add = renew = remove = replace = retag_image = _by_controllers
+    reserve_pods = release_pods = add = renew = remove = replace = retag_image = _reject_pod_change

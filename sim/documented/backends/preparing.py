@@ -74,7 +74,7 @@ class StackOptions:
 
 
 def on_single_servers(document: TopologyFile, say: Say) -> TopologyFile:
-    """There are no manifests for the clusters, so the services' must not name them."""
+    """Returns the topology without its clustered servers. They have no manifests, so no service may name them."""
     environments = dict(document.topology.environments)
     for name, environment in environments.items():
         if environment.clusters:
@@ -86,11 +86,11 @@ def on_single_servers(document: TopologyFile, say: Say) -> TopologyFile:
 def planner(
     document: TopologyFile, options: StackOptions, images: Mapping[str, ResolvedImage], source_address: str = ""
 ) -> Callable[[str], Plan]:
-    """A function that creates the plan for a given subnet. Raises BadInput for an environment that the topology lacks.
+    """Returns a function that creates the plan for a given subnet.
 
-    ``images`` may lack components that no requested server runs.
+    ``images`` may lack components that no requested server runs. Raises BadInput for an unknown environment.
     """
-    known = {**_unresolved_images(real_images(document.topology, options)), **images}
+    all_images = {**_unresolved_images(real_images(document.topology, options)), **images}
     environment = chosen_environment(document.topology, options.environment)
     topology = with_one_broker_node(document.topology) if options.one_broker_node else document.topology
 
@@ -98,7 +98,7 @@ def planner(
         plan = build_plan(
             topology,
             environment,
-            known,
+            all_images,
             subnet,
             only=options.only,
             kinds=options.kinds,
@@ -148,21 +148,23 @@ def real_images(topology: Topology, options: StackOptions) -> Mapping[str, str]:
 def check_names(
     document: TopologyFile, options: StackOptions, images: Mapping[str, ResolvedImage] | None = None
 ) -> Plan:
-    """Check all names before connecting to an engine. Raises BadInput for one that the topology does not have.
+    """Checks all names before connecting to an engine. Raises BadInput for one that the topology does not have.
 
     Returns the plan, from which everything else is read until the stack starts. Its images may be placeholders.
     """
     by_deployment(options.images, document.topology)
     plan = planner(document, options, images or {})(_ANY_SUBNET)
-    for name in sorted(options.images.keys() - {server.app for server in plan.servers}):
-        raise BadInput(f"An image for {name} would change nothing: this stack does not run it.", next_step="omit it")
+    unused = options.images.keys() - {server.app for server in plan.servers}
+    if unused:
+        what = f"An image for {min(unused)} would change nothing: this stack does not run it."
+        raise BadInput(what, next_step="omit it")
     return plan
 
 
 def prepare(
     client: docker.DockerClient, document: TopologyFile, options: StackOptions, say: Say, planned: Plan | None = None
 ) -> StackSpec:
-    """Get the images, create the plan, check the memory. ``planned`` is what :func:`check_names` returned.
+    """Gets the images, creates the plan, checks the memory. ``planned`` is what :func:`check_names` returned.
 
     Raises BadInput for unknown names, RigError when an image or memory is lacking.
     """
@@ -181,7 +183,7 @@ def prepare_images(
     *,
     beside: Sequence[Plan] = (),
 ) -> Mapping[str, ResolvedImage]:
-    """Get all images and check that the stack fits into memory, together with those ``beside`` it.
+    """Gets all images and checks that the stack fits into memory, together with those ``beside`` it.
 
     Raises RigError when an image or memory is lacking.
     """
@@ -208,7 +210,7 @@ def stack_spec(
 def real_services(
     client: docker.DockerClient, topology: Topology, options: StackOptions, planned: Plan, say: Say
 ) -> Mapping[str, ResolvedImage]:
-    """The real images of the services that this stack runs. Raises RigError when one is not available."""
+    """Builds or pulls the real images of the services that this stack runs. Raises RigError without one."""
     running = {server.app for server in planned.servers}
     given = {name: image for name, image in real_images(topology, options).items() if name in running}
     if not given:
@@ -216,19 +218,25 @@ def real_services(
     from sim.engine.images.custom import resolve_custom  # noqa: PLC0415 - only for those who have real images
     from sim.engine.images.own_build import build_own  # noqa: PLC0415
 
-    built = {one.name: one for one in programs(topology).values() if one.build and one.name not in options.images}
-    return {
-        name: build_own(client, built[name], say)
-        if name in built
-        else resolve_custom(client, name, image, offline=False, say=say)
-        for name, image in given.items()
+    # An image on the command line takes precedence over a build in the topology.
+    builds = {
+        program.name: program
+        for program in programs(topology).values()
+        if program.build and program.name not in options.images
     }
+    images = {}
+    for name, reference in given.items():
+        if name in builds:
+            images[name] = build_own(client, builds[name], say)
+        else:
+            images[name] = resolve_custom(client, name, reference, offline=False, say=say)
+    return images
 
 
 def images_for(
     topology: Topology, options: StackOptions, say: Say, *, golden: bool = True, planned: Plan | None = None
 ) -> Mapping[str, ResolvedImage]:
-    """Every image that the requested servers need. With ``golden``, MySQL's has an initialised data directory."""
+    """Gets every image that the servers need. With ``golden``, MySQL's has an initialised data directory."""
     from sim.engine.images.ensure import ensure_images  # noqa: PLC0415
 
     planned = planned or planner(TopologyFile("", topology), options, {})(_ANY_SUBNET)
@@ -242,14 +250,15 @@ def images_for(
 
 
 def missing_optional_images(topology: Topology, kinds: Iterable[ServerKind], say: Say) -> Mapping[ServerKind, RigError]:
-    """Get the images of those kinds whose image is optional; returns the error for each that is not available."""
+    """Gets the images of the kinds whose image is optional. Returns the error for each that is not available."""
     optional = [kind for kind in sorted(kinds) if KINDS[kind].optional_image]
     if not optional:
         return {}
     from sim.engine.connection import connect  # noqa: PLC0415
     from sim.engine.images.ensure import ensure_images  # noqa: PLC0415 - the engine's libraries load only when one is used
 
-    client, missing = connect(), {}
+    client = connect()
+    missing = {}
     for kind in optional:
         try:
             ensure_images([KINDS[kind].image], say=say, client=client, named=component_images(topology))
@@ -259,6 +268,7 @@ def missing_optional_images(topology: Topology, kinds: Iterable[ServerKind], say
 
 
 def _components(planned: Plan) -> Sequence[str]:
+    """Returns the components of the image lock that the plan needs."""
     needed = {server.image.component for server in planned.servers}
     return (*sorted(needed & set(COMPONENTS)), "pause", "network-tools")
 
@@ -268,11 +278,11 @@ def check_budget(client: docker.DockerClient, plan: Plan, beside: Sequence[Plan]
     from sim.engine.host import available_memory_bytes  # noqa: PLC0415
 
     available_bytes, cpus = available_memory_bytes(client)
-    found = budget(plan, available_bytes, cpus, beside)
-    if not found.fits:
-        less = "a smaller --jobs" if beside else "sim up --only auth,orders for a part of it"
+    memory = budget(plan, available_bytes, cpus, beside)
+    if not memory.fits:
+        advice = "a smaller --jobs" if beside else "sim up --only auth,orders for a part of it"
         raise RigError(
-            does_not_fit(found),
-            evidence="\n" + found.table(),
-            next_step=f"{less}, or free some memory (sim sweep)",
+            does_not_fit(memory),
+            evidence="\n" + memory.table(),
+            next_step=f"{advice}, or free some memory (sim sweep)",
         )

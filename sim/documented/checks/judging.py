@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import SupportsFloat
+from typing import NamedTuple, SupportsFloat
 
 from sim.checks.attempts import attempts_of, over_attempts, with_shortage
 from sim.checks.operations import ABSENT, RIG_FAULT, SERVER_DOWN
@@ -45,19 +45,22 @@ _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status
 
 
 def judge(scenario: Scenario, evidence: Evidence) -> ScenarioResult:
-    """Judge one scenario. Never raises, whatever its judge does."""
+    """Judges one scenario. Never raises, whatever its judge does."""
     attempts = attempts_of(evidence)
-    verdicts, their_causes = zip(*(judge_attempt(scenario, attempt) for attempt in attempts), strict=True)
-    verdict, cause = over_attempts(verdicts), their_causes[-1]
+    verdicts, cause = [], ""
+    for attempt in attempts:
+        attempt_verdict, cause = judge_attempt(scenario, attempt)  # the last attempt's cause is reported
+        verdicts.append(attempt_verdict)
+    verdict = over_attempts(verdicts)
     scenario = _as_it_ran(scenario, evidence)
-    fidelity = fidelity_of(scenario, evidence.images)
-    times_s = [o.t_s for o in evidence.observations if math.isfinite(o.t_s)]
+    images = _images_under(scenario, evidence.images)
+    times_s = [observation.t_s for observation in evidence.observations if math.isfinite(observation.t_s)]
     return ScenarioResult(
         name=scenario.name,
         claim=scenario.claim,
         section=scenario.section,
         verdict=verdict.status,
-        fidelity=fidelity,
+        fidelity=fidelity_of(scenario, evidence.images),
         reason=_clean(verdict.reason),
         numbers={_clean(name): float(number) for name, number in verdict.numbers.items()},
         evidence=tuple(_clean(line) for line in verdict.evidence),
@@ -73,7 +76,7 @@ def judge(scenario: Scenario, evidence: Evidence) -> ScenarioResult:
         attempts=len(attempts),
         corrections=corrections_of(scenario, evidence),
         probe_delay_s=probe_delay_s(evidence) if "rto_ms" in verdict.numbers else 0.0,
-        about=subject_of(scenario, evidence, [i for kind in scenario.rests_on for i in _ran(kind, evidence.images)]),
+        about=subject_of(scenario, evidence, images),
     )
 
 
@@ -82,29 +85,43 @@ def judge_attempt(scenario: Scenario, attempt: Evidence) -> tuple[Verdict, str]:
     scenario = _as_it_ran(scenario, attempt)
     verdict, cause = _verdict(scenario, attempt, fidelity_of(scenario, attempt.images))
     verdict = with_shortage(verdict, attempt.contention)
-    return causes.with_repeats(causes.with_absent(verdict, attempt.observations), attempt.observations), cause
+    verdict = causes.with_absent(verdict, attempt.observations)
+    return causes.with_repeats(verdict, attempt.observations), cause
 
 
 def _as_it_ran(scenario: Scenario, evidence: Evidence) -> Scenario:
+    """Narrows the scenario to the kinds of servers that its stack had."""
     for partial_stack in only(evidence.observations, ABSENT):
         scenario = scenario.among(partial_stack.detail["kinds"])
     return scenario
 
 
 def fidelity_of(scenario: Scenario, images: Mapping[str, ResolvedImage]) -> Fidelity:
-    """The lowest fidelity among the images of the kinds that the scenario needs."""
-    return furthest(image.fidelity for kind in scenario.rests_on for image in _ran(kind, images))
+    """Returns the lowest fidelity among the images of the kinds that the scenario needs."""
+    return furthest(image.fidelity for image in _images_under(scenario, images))
 
 
-def _ran(kind: str, images: Mapping[str, ResolvedImage]) -> tuple[ResolvedImage, ...]:
-    """The images that a kind of server ran. Stand-ins of services share one; a real service's is ``service:<name>``."""
+def _images_under(scenario: Scenario, images: Mapping[str, ResolvedImage]) -> list[ResolvedImage]:
+    """Returns the images of all kinds of servers that the scenario's result rests on."""
+    under: list[ResolvedImage] = []
+    for kind in scenario.rests_on:
+        under += _images_of_kind(kind, images)
+    return under
+
+
+def _images_of_kind(kind: str, images: Mapping[str, ResolvedImage]) -> tuple[ResolvedImage, ...]:
+    """Returns the images that a kind of server ran."""
     if kind in INSTRUMENTS:
         return ()
     if kind in _SERVICE_KINDS:
-        return tuple(i for name, i in images.items() if name.partition(":")[0] == _STAND_INS)
+        # The stand-ins of services share one image, and a real service's is ``service:<name>``.
+        return tuple(image for name, image in images.items() if name.partition(":")[0] == _STAND_INS)
+    if kind in images:
+        return (images[kind],)
     # A cluster runs the image of its single server.
-    component = KINDS[kind].image if kind in KINDS and kind not in images else kind
-    return (images[component],) if component in images else ()
+    if kind in KINDS and KINDS[kind].image in images:
+        return (images[KINDS[kind].image],)
+    return ()
 
 
 def exit_code(status: Status) -> int:
@@ -118,13 +135,15 @@ def judge_history(
     environment: str,
     images: Mapping[str, ResolvedImage],
 ) -> tuple[ScenarioResult, ...]:
-    """Judge scenarios by a history file, in the order given. Used both at the end of a run and by ``sim judge``."""
+    """Judges scenarios by a history file, in the order given. Used both at the end of a run and by ``sim judge``."""
     with collector_paused():
         observations = grouped(path, {scenario.name for scenario in scenarios})
-        return tuple(
-            judge(scenario, Evidence(tuple(observations.pop(scenario.name, ())), topology, environment, images))
-            for scenario in scenarios
-        )
+        results = []
+        for scenario in scenarios:
+            # Popped, so that each scenario's observations are freed once it is judged.
+            evidence = Evidence(tuple(observations.pop(scenario.name, ())), topology, environment, images)
+            results.append(judge(scenario, evidence))
+        return tuple(results)
 
 
 def grouped(path: Path, names: Iterable[str]) -> dict[str, list[Observation]]:
@@ -153,7 +172,7 @@ def judge_run(
     strict: bool | None = None,
     added: Callable[[Topology], Iterable[Scenario]] = lambda _: (),
 ) -> Record:
-    """Judge a finished run again from its files alone.
+    """Judges a finished run again from its files alone.
 
     ``strict`` None uses the run's own setting. ``added`` returns the scenarios that only the run's topology defines.
     A scenario that neither has, such as one that a later release has removed, keeps its recorded result.
@@ -162,27 +181,45 @@ def judge_run(
     topology_path = directory / TOPOLOGY_FILE
     topology = parse_topology(read_text(topology_path), str(topology_path))
     scenarios = {**scenarios, **{scenario.name: scenario for scenario in added(topology)}}
-    judged = {result.name: result for result in record.scenarios if result.shard_missing}
-    known = {r.name: r for r in record.scenarios if r.name in scenarios and not r.shard_missing}
-    batches: dict[tuple[str, str, tuple[ImageRow, ...]], list[Scenario]] = {}
-    for name, result in known.items():
-        scenario, rows = scenarios[name], (record.shard_run_of(name) or record).images
-        batch = batches.setdefault((result.runtime, result.environment, rows), [])
-        batch.append(
-            scenario.on_a_cluster(POD_OF_SIDECAR) if (result.runtime or record.runtime) == KUBERNETES else scenario
-        )
-    for (runtime, environment, rows), batch in batches.items():
-        images = {row.component: row.resolved() for row in rows}
-        for one in judge_history(directory / HISTORY_FILE, batch, topology, environment or record.environment, images):
-            judged[one.name] = replace(one, stack=known[one.name].stack, runtime=runtime, environment=environment)
-    results = tuple(judged.get(recorded.name, recorded) for recorded in record.scenarios)
+    history = directory / HISTORY_FILE
+
+    recorded = {result.name: result for result in record.scenarios}
+    judged = {}
+    for place, batch in _scenarios_by_place(record, scenarios).items():
+        images = {row.component: row.resolved() for row in place.images}
+        for result in judge_history(history, batch, topology, place.environment or record.environment, images):
+            stack = recorded[result.name].stack
+            judged[result.name] = replace(result, stack=stack, runtime=place.runtime, environment=place.environment)
+    results = tuple(judged.get(result.name, result) for result in record.scenarios)
     again = replace(record, scenarios=results, strict=record.strict if strict is None else strict)
     if record.entries:
         return closed(again)
     # An earlier release listed nothing, so only the history can tell of a scenario whose result is gone.
-    return closed(
-        again, (seen.scenario for seen in read_history(directory / HISTORY_FILE) if seen.scenario in scenarios)
-    )
+    observed = dict.fromkeys(observation.scenario for observation in read_history(history))
+    return closed(again, [name for name in observed if name in scenarios])
+
+
+class _Place(NamedTuple):
+    """Where a scenario ran. ``runtime`` and ``environment`` are empty where they are the run's."""
+
+    runtime: str
+    environment: str
+    images: tuple[ImageRow, ...]
+
+
+def _scenarios_by_place(record: Record, scenarios: Mapping[str, Scenario]) -> dict[_Place, list[Scenario]]:
+    """Groups the run's scenarios that can be judged again, so that the history is read once for each place."""
+    results = {result.name: result for result in record.scenarios if not result.shard_missing}
+    by_place: dict[_Place, list[Scenario]] = {}
+    for name, result in results.items():
+        if name not in scenarios:
+            continue
+        scenario = scenarios[name]
+        if (result.runtime or record.runtime) == KUBERNETES:
+            scenario = scenario.on_a_cluster(POD_OF_SIDECAR)
+        images = (record.shard_run_of(name) or record).images
+        by_place.setdefault(_Place(result.runtime, result.environment, images), []).append(scenario)
+    return by_place
 
 
 def same_result(recorded: ScenarioResult, again: ScenarioResult) -> bool:
@@ -191,41 +228,55 @@ def same_result(recorded: ScenarioResult, again: ScenarioResult) -> bool:
 
 
 def _verdict(scenario: Scenario, evidence: Evidence, fidelity: Fidelity) -> tuple[Verdict, str]:
-    """The verdict, and its cause where that is not the claim's own: a server that is down, or a fault of the rig."""
+    """Returns the verdict, and its cause if that is a server that is down or a failure of sim itself."""
     observations = evidence.observations
-    if down := causes.servers_down(observations, causes.BEFORE):
-        cause = causes.as_one_cause(down)
-        return failed(cause, *down, "the scenario was not run"), cause
+    if down_before := causes.servers_down(observations, causes.BEFORE):
+        cause = causes.as_one_cause(down_before)
+        return failed(cause, *down_before, "the scenario was not run"), cause
+
     faults = causes.rig_faults(observations)
     verdict = _with_rig_faults(scenario, evidence, faults)
-    if down := causes.servers_down(observations, causes.AFTER):
-        lines = tuple(f"after the scenario, {line}" for line in down)
-        if verdict.status is Status.PASS or causes.rig_left_a_fault(observations):
-            verdict = replace(verdict, evidence=(*verdict.evidence, *lines))
-        else:
-            cause, lines = causes.as_one_cause(down), (*lines, *(verdict.evidence or (verdict.reason,)))
-            reason = f"{verdict.reason}; {cause}" if verdict.data_fault else cause
-            return failed(reason, *lines, numbers=verdict.numbers), "" if verdict.data_fault else cause
+
+    if down_after := causes.servers_down(observations, causes.AFTER):
+        down_lines = tuple(f"after the scenario, {line}" for line in down_after)
+        if verdict.status is not Status.PASS and not causes.rig_left_a_fault(observations):
+            return _failed_by_server(verdict, causes.as_one_cause(down_after), down_lines)
+        verdict = replace(verdict, evidence=(*verdict.evidence, *down_lines))
+
     if faults or not _has_observed(evidence):  # no image explains that
         verdict = replace(verdict, beyond_fidelity=False, contradiction="")
     else:
         verdict = _on_these_images(scenario, evidence, fidelity, verdict)
-    undecided = bool(faults) and verdict.status is Status.UNKNOWN
-    blamed = _OWN_ERROR if causes.is_own_scenarios_error(observations) else "sim failed"
-    return verdict, f"{blamed}: {faults[0].splitlines()[0]}" if undecided else ""
+
+    if faults and verdict.status is Status.UNKNOWN:
+        blamed = _OWN_ERROR if causes.is_own_scenarios_error(observations) else "sim failed"
+        return verdict, f"{blamed}: {faults[0].splitlines()[0]}"
+    return verdict, ""
+
+
+def _failed_by_server(verdict: Verdict, cause: str, down_lines: Sequence[str]) -> tuple[Verdict, str]:
+    """Turns a verdict that is no PASS into a FAIL that names the server that went down, and returns its cause."""
+    lines = (*down_lines, *(verdict.evidence or (verdict.reason,)))
+    if verdict.data_fault:  # it stays the scenario's own finding
+        return failed(f"{verdict.reason}; {cause}", *lines, numbers=verdict.numbers), ""
+    return failed(cause, *lines, numbers=verdict.numbers), cause
 
 
 def _has_observed(evidence: Evidence) -> bool:
-    return any(o.op not in {RIG_FAULT, SERVER_DOWN, ABSENT} for o in evidence.observations)
+    """Whether the scenario itself has recorded anything, beside sim's notes about it."""
+    return any(observation.op not in {RIG_FAULT, SERVER_DOWN, ABSENT} for observation in evidence.observations)
 
 
 def _with_rig_faults(scenario: Scenario, evidence: Evidence, faults: Sequence[str]) -> Verdict:
-    """A fault of the rig is listed first. It turns a PASS into UNKNOWN, and an interruption any FAIL but of data."""
+    """Judges the scenario, and lists the failures of sim itself first.
+
+    Such a failure turns a PASS into UNKNOWN. An interruption does that to a FAIL too, unless data was lost or damaged.
+    """
     if not _has_observed(evidence):
         if faults:
             return unknown(f"the scenario raised an error before recording anything: {faults[0]}", *faults)
         return unknown("no evidence: nothing was observed")
-    verdict = _ask(scenario, evidence)
+    verdict = _call_judge(scenario, evidence)
     if not faults:
         return verdict
     is_own_error = causes.is_own_scenarios_error(evidence.observations)
@@ -235,7 +286,7 @@ def _with_rig_faults(scenario: Scenario, evidence: Evidence, faults: Sequence[st
     # A failure that would not count, because of a contradiction or a stand-in, must not hide the fault either.
     is_set_aside = bool(verdict.contradiction) or _rests_on_a_stand_in(scenario, evidence)
     if verdict.status is Status.FAIL and (verdict.data_fault or not (is_cut_short or is_set_aside)):
-        return replace(verdict, evidence=(*(f"{blamed}: {f}" for f in faults), *verdict.evidence))
+        return replace(verdict, evidence=(*(f"{blamed}: {fault}" for fault in faults), *verdict.evidence))
     lines = (*faults, f"the evaluation gave: {verdict.reason}")
     if verdict.status is Status.UNKNOWN:
         return unknown(f"{blamed}: {faults[0]}", *lines, *verdict.evidence, numbers=verdict.numbers)
@@ -247,11 +298,13 @@ def _rests_on_a_stand_in(scenario: Scenario, evidence: Evidence) -> bool:
 
 
 def _on_these_images(scenario: Scenario, evidence: Evidence, fidelity: Fidelity, verdict: Verdict) -> Verdict:
-    missing = [kind for kind in scenario.rests_on if kind not in INSTRUMENTS and not _ran(kind, evidence.images)]
+    """Limits the verdict to what the images can prove, and drops a mark that would wrongly keep it from counting."""
+    measured_kinds = [kind for kind in scenario.rests_on if kind not in INSTRUMENTS]
+    missing = [kind for kind in measured_kinds if not _images_of_kind(kind, evidence.images)]
     if missing and verdict.status is Status.PASS:
         verdict = unknown(f"no image is on record for {', '.join(missing)}", f"the evaluation gave: {verdict.reason}")
     if _rests_on_a_stand_in(scenario, evidence) and not verdict.data_fault:
-        return _beyond(scenario, evidence, verdict)
+        return _unprovable_on_stand_in(scenario, evidence, verdict)
     if verdict.beyond_fidelity and (verdict.status is not Status.UNKNOWN or fidelity is Fidelity.DOCUMENTED):
         return replace(verdict, beyond_fidelity=False)
     if verdict.contradiction and (verdict.status is not Status.FAIL or verdict.data_fault):
@@ -259,15 +312,18 @@ def _on_these_images(scenario: Scenario, evidence: Evidence, fidelity: Fidelity,
     return verdict
 
 
-def _ask(scenario: Scenario, evidence: Evidence) -> Verdict:
+def _call_judge(scenario: Scenario, evidence: Evidence) -> Verdict:
+    """Calls the scenario's judge function. Its exception or a malformed answer is UNKNOWN."""
     try:
         verdict = scenario.judge(evidence)
-        wrong = malformed(verdict)
+        problem = malformed(verdict)
     except OwnScenarioError as error:
         return unknown(f"{_OWN_ERROR}'s judge function: {error}")
     except Exception as error:  # noqa: BLE001 - a judge's exception is a bug in sim, not a platform failure
         return unknown(f"the scenario's judge function failed: {scenario.name}: {type(error).__name__}: {error}")
-    return unknown(f"the scenario's judge function failed: {scenario.name}: {wrong}") if wrong else verdict
+    if problem:
+        return unknown(f"the scenario's judge function failed: {scenario.name}: {problem}")
+    return verdict
 
 
 def malformed(verdict: object) -> str:
@@ -280,16 +336,16 @@ def malformed(verdict: object) -> str:
     return ""
 
 
-def _beyond(scenario: Scenario, evidence: Evidence, verdict: Verdict) -> Verdict:
-    ran = dict.fromkeys(image for kind in scenario.rests_on for image in _ran(kind, evidence.images))
-    stand_ins = [image for image in ran if image.fidelity is Fidelity.STAND_IN]
-    named = "; ".join(
-        f"{i.software} {i.version} for {i.documented or f'the real {i.component}'}".replace("  ", " ")
-        for i in stand_ins
-    )
+def _unprovable_on_stand_in(scenario: Scenario, evidence: Evidence, verdict: Verdict) -> Verdict:
+    """Returns an UNKNOWN that names the stand-ins, and has their verdict as its evidence."""
+    stand_ins = []
+    for image in dict.fromkeys(_images_under(scenario, evidence.images)):
+        if image.fidelity is Fidelity.STAND_IN:
+            documented = image.documented or f"the real {image.component}"
+            stand_ins.append(f"{image.software} {image.version} for {documented}".replace("  ", " "))
     return Verdict(
         Status.UNKNOWN,
-        f"stand-in: {named}",
+        f"stand-in: {'; '.join(stand_ins)}",
         (f"on the stand-in: {verdict.status}: {verdict.reason}", *verdict.evidence),
         verdict.numbers,
         beyond_fidelity=True,
@@ -303,7 +359,7 @@ def _clean(text: object) -> str:
 
 @contextmanager
 def collector_paused() -> Iterator[None]:
-    """Disable the garbage collector while a history is read.
+    """Disables the garbage collector while a history is read.
 
     A history has no reference cycles, and repeated scans of a million live observations take half the reading time.
     """

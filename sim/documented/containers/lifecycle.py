@@ -5,11 +5,11 @@ from __future__ import annotations
 import hashlib
 import json
 import random
-import secrets as token
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from secrets import token_hex
 from typing import TYPE_CHECKING
 
 from sim.documented.containers.balancer import start_balancer, wait_for_balancer
@@ -58,21 +58,21 @@ class StackSpec:
         policies = repr(plan.policies) if self.enforce_policies else ""
         if plan.audit_policies:
             policies = f"audited: {policies}"
-        names = [s.name for s in plan.servers]
-        seed = json.dumps([self.topology, plan.environment, names, images, self.enforce_limits, policies])
-        return hashlib.sha256(seed.encode()).hexdigest()[:16]
+        names = [server.name for server in plan.servers]
+        identity = json.dumps([self.topology, plan.environment, names, images, self.enforce_limits, policies])
+        return hashlib.sha256(identity.encode()).hexdigest()[:16]
 
 
 @contextmanager
 def start_stack(
     client: docker.DockerClient, spec: StackSpec, progress: Progress, *, keep_on_failure: bool = False
 ) -> Iterator[DocumentedStack]:
-    """Start a stack; on leaving the block, remove it unless ``stack.keep`` was set.
+    """Starts a stack, and removes it at the end of the block unless ``stack.keep`` was set.
 
     If startup fails, the partial stack is removed, or kept for inspection with ``keep_on_failure``. If this process
     dies, the watchdog removes it.
     """
-    stack_id = spec.name or token.token_hex(4)
+    stack_id = spec.name or token_hex(4)
     if stack_id in state.remembered():
         raise BadInput(f"Stack {stack_id!r} exists.", next_step=f"sim down --stack {stack_id}, or another name")
     cluster_state.require_no_cluster(stack_id)
@@ -95,51 +95,64 @@ def start_stack(
 
 @contextmanager
 def _with_usable_hint(stack_id: str, *, kept: bool) -> Iterator[None]:
-    """A command that looks into the stack needs its name, and fails once the stack is removed."""
+    """Adds the stack's name to the command that an error suggests; if the stack is removed, says how to keep it."""
     try:
         yield
     except SimError as error:
-        named = for_stack(error.next_step, stack_id)
-        gone = named != error.next_step and not kept
-        error.next_step = (
-            "again with --keep-on-failure (for a run: --keep on-failure), to look inside" if gone else named
-        )
+        hint = for_stack(error.next_step, stack_id)
+        needs_stack = hint != error.next_step
+        if needs_stack and not kept:
+            hint = "again with --keep-on-failure (for a run: --keep on-failure), to look inside"
+        error.next_step = hint
         raise
 
 
 def _create(client: docker.DockerClient, spec: StackSpec, stack_id: str) -> DocumentedStack:
-    """Create plan, secrets and pod network. Retries with another subnet when a second stack took the same one."""
-    for attempt in range(1, _SUBNET_ATTEMPTS + 1):
-        plan = spec.plan_on(choose_subnet(client, random.SystemRandom()))
-        plan = replace(plan, source_address=open_route(client).source_address)  # a snapshot has another engine's
-        saved = StackState(
-            id=stack_id,
-            created_at=datetime.now(UTC).isoformat(timespec="seconds"),
-            kept=False,
-            ready=False,
-            configuration=spec.configuration(plan),
-            topology=spec.topology,
-            plan=plan,
-            secrets=spec.secrets or secrets.stack_secrets(plan),
-            enforce_limits=spec.enforce_limits,
-            enforce_policies=spec.enforce_policies,
-        )
+    """Creates the stack's saved state, pod network and load balancer. It starts no server."""
+    saved = _create_network(client, spec, stack_id)
+    if spec.load_balancer:
+        saved = replace(saved, plan=start_balancer(client, stack_id, saved.plan))
         state.save(saved)
-        state.save_authority(saved)
+    return DocumentedStack(saved, PodEngine(client, saved.plan, pod_settings(saved)))
+
+
+def _create_network(client: docker.DockerClient, spec: StackSpec, stack_id: str) -> StackState:
+    """Plans the stack on a free subnet and creates its network. Tries another if a second stack took the same one."""
+    for attempt in range(1, _SUBNET_ATTEMPTS + 1):
+        saved = _save_new_state(client, spec, stack_id)
         try:
-            PodEngine(client, plan, pod_settings(saved)).create_network()
+            PodEngine(client, saved.plan, pod_settings(saved)).create_network()
         except RigError:
             if attempt == _SUBNET_ATTEMPTS:
                 raise
-            continue
-        if spec.load_balancer:
-            saved = replace(saved, plan=start_balancer(client, stack_id, plan))
-            state.save(saved)
-        return DocumentedStack(saved, PodEngine(client, saved.plan, pod_settings(saved)))
+        else:
+            return saved
     raise AssertionError("unreachable: the last attempt returns or raises")
 
 
+def _save_new_state(client: docker.DockerClient, spec: StackSpec, stack_id: str) -> StackState:
+    """Chooses a subnet, and saves the plan for it together with the stack's secrets."""
+    plan = spec.plan_on(choose_subnet(client, random.SystemRandom()))
+    plan = replace(plan, source_address=open_route(client).source_address)  # a snapshot has another engine's
+    saved = StackState(
+        id=stack_id,
+        created_at=datetime.now(UTC).isoformat(timespec="seconds"),
+        kept=False,
+        ready=False,
+        configuration=spec.configuration(plan),
+        topology=spec.topology,
+        plan=plan,
+        secrets=spec.secrets or secrets.stack_secrets(plan),
+        enforce_limits=spec.enforce_limits,
+        enforce_policies=spec.enforce_policies,
+    )
+    state.save(saved)
+    state.save_authority(saved)
+    return saved
+
+
 def _start_servers(stack: DocumentedStack, progress: Progress) -> None:
+    """Starts all servers, waits until they are ready, and records their initial contents for a reset."""
     cores = stack.machine().cpus
     starter = Starter(stack.engine, stack.clock, stack.probe, stack.set_up, progress, stack.engine.cancel, cores)
     spans = starter.start_all(stack.plan)
@@ -152,7 +165,7 @@ def _start_servers(stack: DocumentedStack, progress: Progress) -> None:
 
 
 def record_baseline(stack: DocumentedStack, baseline: str = "") -> None:
-    """Record what the servers hold now as the state that a reset restores."""
+    """Records what the servers hold now as the state that a reset restores."""
     # On a busy machine one read can time out although its server is ready.
     contents = poll(
         stack.record_contents,
@@ -164,7 +177,7 @@ def record_baseline(stack: DocumentedStack, baseline: str = "") -> None:
 
 
 def _keep_or_remove(client: docker.DockerClient, stack_id: str, watchdog: WatchdogHandle, *, keep: bool) -> None:
-    """Remove or keep the stack, then release the watchdog. If this is interrupted, the watchdog takes over."""
+    """Removes or keeps the stack, then releases the watchdog. If this is interrupted, the watchdog takes over."""
     if keep:
         state.mark(stack_id, kept=True)
     else:

@@ -65,7 +65,7 @@ class DocumentedStack(LiveStack):
         return ready_probe(server, partial(self.engine.endpoint, server.name), self.saved.secrets, self.engine.execute)
 
     def reset(self) -> Reset:
-        """Restore the state just after startup. Raises SimError when the reset could not be attempted at all."""
+        """Restores the state just after startup. Raises SimError when the reset could not be attempted at all."""
         return self._resetter(compare_policies=True).run()
 
     def _resetter(self, *, compare_policies: bool) -> Resetter:
@@ -83,43 +83,47 @@ class DocumentedStack(LiveStack):
         )
 
     def data_parts(self, fresh: RecordedContents) -> Sequence[Part]:
+        """Returns the servers that hold data, each able to restore its part of ``fresh``."""
         return parts_of(self.servers, fresh, self.set_up)
 
     def settings(self) -> Mapping[str, ServerSettings]:
-        """Those that a reset restores."""
+        """Returns, by server, the settings that a reset restores."""
         return settings_of(self.servers, self.plan)
 
     def pod_addresses(self) -> frozenset[str]:
         return frozenset(pod.address for pod in self.plan.pods)
 
     def record_contents(self) -> RecordedContents:
+        """Reads what the servers hold now."""
         return record_contents(self.servers, self.plan, self.set_up)
 
     def set_up(self, server: ServerSpec) -> None:
-        """Run the set-up of the server's kind, such as creating buckets. The server must be ready."""
+        """Runs the set-up of the server's kind, such as creating buckets. The server must be ready."""
         if set_up := live_of(KINDS[server.kind]).set_up:
             set_up(self.servers.connector, server, parse_topology(self.saved.topology, "the stack's topology"))
 
     def wait_for_cluster(self, kinds: Container[str] = KINDS) -> None:
-        """Wait until the servers of each clustered kind among ``kinds`` have formed their cluster."""
+        """Waits until the servers of each clustered kind among ``kinds`` have formed their cluster."""
         for kind in kinds_in(self.plan):
-            if kind.name in kinds and (wait := live_of(kind).wait_for_cluster):
+            if kind.name not in kinds:
+                continue
+            if wait := live_of(kind).wait_for_cluster:
                 nodes = self.plan.of_kind(kind.name)
                 wait(self.servers.client(nodes[0].name), nodes, self.clock)
 
 
 def heal_orphaned_faults(client: docker.DockerClient, stack_id: str) -> tuple[ActiveFault, ...]:
-    """Heal the faults that a dead sim process left on a kept stack; faults injected by hand stay.
+    """Heals the faults that a dead sim process left on a kept stack; faults injected by hand stay.
 
     The caller holds the stack's lock. Those of a stopped stack are healed when it is resumed.
     """
-    if not any(map(active_faults.is_orphaned, active_faults.load(stack_id))) or is_stopped(client, stack_id):
+    if not _has_orphaned_faults(stack_id) or is_stopped(client, stack_id):
         return ()
     return active_faults.heal(stack_id, open_stack(client, stack_id).engine, active_faults.is_orphaned)
 
 
 def open_and_heal_stack(client: docker.DockerClient, stack_id: str) -> DocumentedStack:
-    """Open an existing stack after healing faults that a dead sim process left.
+    """Opens an existing stack after healing faults that a dead sim process left.
 
     Raises BadInput when there is no such stack, and RigError when it is stopped.
     """
@@ -129,15 +133,19 @@ def open_and_heal_stack(client: docker.DockerClient, stack_id: str) -> Documente
 
 
 def heal_if_unowned(client: docker.DockerClient, stack_id: str) -> tuple[ActiveFault, ...]:
-    """Heal faults that a dead sim process left, unless another process uses the stack. Returns the healed faults."""
-    if not any(map(active_faults.is_orphaned, active_faults.load(stack_id))) or state.owner_alive(stack_id):
+    """Heals and returns the faults that a dead sim process left, unless another process uses the stack."""
+    if not _has_orphaned_faults(stack_id) or state.owner_alive(stack_id):
         return ()
     with state.ownership(stack_id):
         return heal_orphaned_faults(client, stack_id)
 
 
+def _has_orphaned_faults(stack_id: str) -> bool:
+    return any(active_faults.is_orphaned(fault) for fault in active_faults.load(stack_id))
+
+
 def open_stack(client: docker.DockerClient, stack_id: str) -> DocumentedStack:
-    """Open an existing stack. Raises BadInput when it has no saved state."""
+    """Opens an existing stack. Raises BadInput when it has no saved state."""
     saved = state.load(stack_id)
     return DocumentedStack(saved, PodEngine(client, saved.plan, pod_settings(saved)))
 
@@ -148,7 +156,7 @@ def pod_settings(saved: StackState) -> PodSettings:
 
 
 def find_or_reclaim_stack(client: docker.DockerClient, stack_id: str) -> StackState | None:
-    """The kept stack of that name, or None when the name is free.
+    """Returns the kept stack of that name, or None when the name is free.
 
     Remains of a dead sim process under that name are removed first. Raises RigError when another process, or another
     user of the engine, owns the stack.

@@ -1,10 +1,10 @@
-"""The second half of a run: observations on a running stack → verdicts → report."""
+"""Runs scenarios on a stack that is up, judges their observations, and writes the run's report."""
 
 from __future__ import annotations
 
 import itertools
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
@@ -110,7 +110,7 @@ class StackResult:
 
 
 def result_of(stack: StackUnderTest, runtime: str, results: tuple[ScenarioResult, ...]) -> StackResult:
-    """Collect the current state of each server, and the logs that help to explain these results."""
+    """Collects the current state of each server, and the logs that help to explain these results."""
     servers = stack.rows()
     return StackResult(
         stack=stack.id,
@@ -120,7 +120,7 @@ def result_of(stack: StackUnderTest, runtime: str, results: tuple[ScenarioResult
         timeline=stack.timeline(),
         results=results,
         servers=servers,
-        logs={name: stack.logs(name) for name in _suspects(results, servers)},
+        logs={name: stack.logs(name) for name in _servers_with_relevant_logs(results, servers)},
         runtime=runtime,
     )
 
@@ -159,13 +159,17 @@ class Run:
         return self.directory / HISTORY_FILE
 
     def on(self, stack: StackUnderTest, durations: Mapping[str, float]) -> Record:
-        """Run the scenarios, judge them and write the report.
+        """Runs the scenarios, judges them and writes the report.
 
         On Ctrl-C, the observations so far are judged and reported before the interrupt is raised again.
         """
-        started_at, numbers, total = datetime.now(UTC), itertools.count(1), len(self.scenarios)
+        started_at, numbers = datetime.now(UTC), itertools.count(1)
+
+        def announce(scenario: Scenario) -> None:
+            self.announce(scenario, next(numbers), len(self.scenarios))
+
         steps = [(scenario,) for scenario in self.scenarios]
-        result, spent, interrupt = self.observe(stack, steps, lambda one: self.announce(one, next(numbers), total))
+        result, spent, interrupt = self.observe(stack, steps, announce)
         record = self.report((result,), started_at, {**durations, **spent}, interrupted=interrupt is not None)
         if interrupt is not None:
             raise interrupt
@@ -174,7 +178,7 @@ class Run:
     def observe(
         self, stack: StackUnderTest, steps: Sequence[Step], announce: Callable[[Scenario], None], from_s: float = 0.0
     ) -> tuple[StackResult, Mapping[str, float], KeyboardInterrupt | None]:
-        """Run and judge these steps. Also returns how long that took, and the interrupt that ended it early.
+        """Runs and judges these steps. Also returns how long that took, and the interrupt that ended it early.
 
         The history's times go on from ``from_s``, so that those of two batches do not overlap.
         """
@@ -194,116 +198,165 @@ class Run:
             interrupt = error
         finally:
             session.close()
-        resets_s = sum(float(o.detail.get("took_s", 0.0)) for o in history.of(RESET))
+        resets_s = sum(float(reset.detail.get("took_s", 0.0)) for reset in history.of(RESET))
         spent = {"scenarios_s": round(self.clock.now_s() - began_s, 3), "resets_s": round(resets_s, 3)}
         history.forget()  # the judges read the file, and two copies would set the peak of memory
-        results = self.judged(self.history, [scenario for step in steps for scenario in step], images_of(stack.plan))
+        scenarios = list(itertools.chain.from_iterable(steps))
+        results = self.judged(self.history, scenarios, images_of(stack.plan))
         return result_of(stack, self.runtime, results), spent, interrupt
 
     def record_rig_fault(self, scenarios: Sequence[Scenario], message: str, t_s: float) -> None:
-        """Record why these scenarios did not run."""
+        """Records why these scenarios did not run."""
         history = History(self.history)
         for scenario in scenarios:
             history.append(Observation(t_s, scenario.name, "rig", RIG_FAULT, "", Outcome.FAILED, {"message": message}))
         history.close()
 
     def begin(self) -> None:
-        """Write the files that a run's folder has from the start."""
+        """Writes the files that a run's folder has from the start."""
         (self.directory / TOPOLOGY_FILE).write_text(self.document.text, encoding="utf-8")
 
     def judged(
         self, history: Path, scenarios: Sequence[Scenario], images: Mapping[str, ResolvedImage]
     ) -> tuple[ScenarioResult, ...]:
-        """Judge these scenarios by the history that they wrote on a stack with these images."""
+        """Judges these scenarios by the history that they wrote on a stack with these images."""
         return judge_history(history, scenarios, self.document.topology, self.environment, images)
 
     def report(
         self,
-        accounts: Sequence[StackResult],
+        stack_results: Sequence[StackResult],
         started_at: datetime,
         durations: Mapping[str, float],
         *,
         interrupted: bool = False,
     ) -> Record:
-        """Write the record and the report of all stacks. Scenarios that ran on none of them are UNKNOWN.
+        """Writes the record and the report of all stacks. Scenarios that ran on none of them are UNKNOWN.
 
         The run's history must be closed and complete. ``latest`` stays with the last run that was not interrupted.
         """
-        labelled = [account.labelled_with_stack() for account in accounts] if len(accounts) > 1 else list(accounts)
-        largest = max(labelled, key=lambda one: (self._elsewhere(one) == ("", ""), len(one.plan.servers)), default=None)
-        leading = [largest] if largest else []
-        images = {name: image for account in (*labelled, *leading) for name, image in images_of(account.plan).items()}
-        played = {
-            result.name: replace(result, runtime=runtime, environment=environment)
-            for account in labelled
-            for runtime, environment in (self._elsewhere(account),)
-            for result in account.results
+        stacks = list(stack_results)
+        if len(stacks) > 1:
+            stacks = [stack.labelled_with_stack() for stack in stacks]
+        main = self._main_stack(stacks)
+        results = self._results_by_name(stacks)
+        images = self._images_in_use(stacks, main, results)
+        if not_run := [scenario for scenario in self.scenarios if scenario.name not in results]:
+            results |= {result.name: result for result in self.judged(self.history, not_run, images)}
+        record = self._record(stacks, main, results, images, started_at)
+        record = closed(replace(record, durations=durations, interrupted=interrupted))
+
+        logs: dict[str, str] = {}
+        secrets: list[str] = []
+        for stack in stacks:
+            logs |= stack.logs
+            secrets += stack.secrets.values()
+        history = read_history(self.history)
+        written = write_run(self.directory, record, history, logs, secrets, topology=self.document.topology)
+        if not interrupted:
+            point_latest(self.directory.parent, self.directory)
+        return written
+
+    def _main_stack(self, stacks: Sequence[StackResult]) -> StackResult | None:
+        """Returns the stack that stands for the run: the largest, preferably of the run's runtime and environment."""
+
+        def rank(stack: StackResult) -> tuple[bool, int]:
+            return not any(self._other_place(stack)), len(stack.plan.servers)
+
+        return max(stacks, key=rank, default=None)
+
+    def _other_place(self, stack: StackResult) -> tuple[str, str]:
+        """Returns the stack's runtime and environment, each empty where it is the run's."""
+        runtime = "" if stack.runtime == self.runtime else stack.runtime
+        environment = "" if stack.plan.environment == self.environment else stack.plan.environment
+        return runtime, environment
+
+    def _results_by_name(self, stacks: Sequence[StackResult]) -> dict[str, ScenarioResult]:
+        results = {}
+        for stack in stacks:
+            runtime, environment = self._other_place(stack)
+            for result in stack.results:
+                results[result.name] = replace(result, runtime=runtime, environment=environment)
+        return results
+
+    def _images_in_use(
+        self, stacks: Sequence[StackResult], main: StackResult | None, have_run: Container[str]
+    ) -> dict[str, ResolvedImage]:
+        """Returns the images of all stacks by component. An operator's is listed only if a scenario has used it."""
+        images: dict[str, ResolvedImage] = {}
+        for stack in stacks:
+            images |= images_of(stack.plan)
+        if main:  # where stacks differ, its images count
+            images |= images_of(main.plan)
+        used_operators: set[str] = set()
+        for scenario in self.scenarios:
+            if scenario.name in have_run:
+                used_operators.update(scenario.stand_ins)
+        return {name: image for name, image in images.items() if name in used_operators or name not in OPERATOR_PARTS}
+
+    def _record(
+        self,
+        stacks: Sequence[StackResult],
+        main: StackResult | None,
+        results: Mapping[str, ScenarioResult],
+        images: Mapping[str, ResolvedImage],
+        started_at: datetime,
+    ) -> Record:
+        """Assembles the record, still without its verdict and durations."""
+        topology = self.document.topology
+        departures = list(main.plan.departures) if main else []
+        servers: list[ServerRow] = []
+        timeline: list[StartupSpan] = []
+        for stack in stacks:
+            departures += stack.plan.departures
+            servers += stack.servers
+            timeline += stack.timeline
+        contradictions = tuple(
+            ContradictionRow.of(contradiction, must_change=must_change(contradiction.id, topology))
+            for contradiction in topology.contradictions
+        )
+        minutes = {
+            scenario.name: scenario.parameters["minutes"]
+            for scenario in self.scenarios
+            if "minutes" in scenario.parameters
         }
-        asked = {part for scenario in self.scenarios if scenario.name in played for part in scenario.stand_ins}
-        images = {name: image for name, image in images.items() if name in asked or name not in OPERATOR_PARTS}
-        unplayed = [scenario for scenario in self.scenarios if scenario.name not in played]
-        if unplayed:
-            played |= {result.name: result for result in self.judged(self.history, unplayed, images)}
-        results = tuple(played[scenario.name] for scenario in self.scenarios)
-        departures = dict.fromkeys(one for account in (*leading, *labelled) for one in account.plan.departures)
-        record = Record(
+        return Record(
             run_id=self.directory.name,
             started_at=started_at.isoformat(timespec="seconds"),
             environment=self.environment,
             seed=self.seed,
             runtime=self.runtime,
-            host=largest.host if largest else replace(describe_without_engine(), engine=""),
-            images=tuple(ImageRow.of(image) for _, image in sorted(images.items())),
-            scenarios=results,
+            host=main.host if main else replace(describe_without_engine(), engine=""),
+            images=tuple(ImageRow.of(images[component]) for component in sorted(images)),
+            scenarios=tuple(results[scenario.name] for scenario in self.scenarios),
             verdict=Status.UNKNOWN,
             strict=self.strict,
-            stack=largest.stack if largest else "",
-            stacks=tuple(account.stack for account in labelled) if len(labelled) > 1 else (),
-            platform=largest.plan.platform if largest else self.document.topology.name,
+            stack=main.stack if main else "",
+            stacks=tuple(stack.stack for stack in stacks) if len(stacks) > 1 else (),
+            platform=main.plan.platform if main else topology.name,
             version=__version__,
-            servers=tuple(server for account in labelled for server in account.servers),
-            timeline=tuple(span for account in labelled for span in account.timeline),
-            departures=tuple(departures),
-            contradictions=tuple(
-                ContradictionRow.of(entry, must_change=must_change(entry.id, self.document.topology))
-                for entry in self.document.topology.contradictions
-            ),
-            durations=durations,
+            servers=tuple(servers),
+            timeline=tuple(timeline),
+            departures=tuple(dict.fromkeys(departures)),
+            contradictions=contradictions,
             left_out=self.left_out,
-            interrupted=interrupted,
             options=self.options,
-            minutes={s.name: s.parameters["minutes"] for s in self.scenarios if "minutes" in s.parameters},
+            minutes=minutes,
             server_versions=chosen_versions(),
             shard=self.shard,
             shards=self.shards,
             entries=self.entries,
             broken_promises=self.broken_promises,
         )
-        written = write_run(
-            self.directory,
-            closed(record),
-            read_history(self.history),
-            {name: text for account in labelled for name, text in account.logs.items()},
-            [secret for account in labelled for secret in account.secrets.values()],
-            topology=self.document.topology,
-        )
-        if not interrupted:
-            point_latest(self.directory.parent, self.directory)
-        return written
-
-    def _elsewhere(self, account: StackResult) -> tuple[str, str]:
-        """The stack's runtime and environment; each empty where it is the run's."""
-        runtime, environment = account.runtime, account.plan.environment
-        return "" if runtime == self.runtime else runtime, "" if environment == self.environment else environment
 
 
-def _suspects(results: tuple[ScenarioResult, ...], servers: tuple[ServerRow, ...]) -> tuple[str, ...]:
-    """Servers whose logs may explain a failure: those that do not run, and all of a kind that a failed claim needs.
+def _servers_with_relevant_logs(results: tuple[ScenarioResult, ...], servers: tuple[ServerRow, ...]) -> list[str]:
+    """Returns the servers that do not run, and those of each kind that a failed or repeated scenario needs.
 
-    So may those of a claim that was repeated: a stall that contention excuses can still be the server's own.
+    A repeated one counts because a stall that contention excuses can still be the server's own.
     """
     kinds: set[str] = set()
     for result in results:
-        if (result.verdict is Status.FAIL and not result.shows_corrected_damage) or result.attempts > 1:
+        has_failed = result.verdict is Status.FAIL and not result.shows_corrected_damage
+        if has_failed or result.attempts > 1:
             kinds.update(result.needs)
-    return tuple(s.name for s in servers if s.kind in kinds or s.state not in {"ready", "running"})
+    return [server.name for server in servers if server.kind in kinds or server.state not in {"ready", "running"}]

@@ -1,4 +1,8 @@
-"""One run, from the request to the report: :func:`run_scenarios`."""
+"""One run of ``sim run``, from the request to the report: :func:`run_scenarios`.
+
+It chooses the scenarios, assigns each to a backend and an environment (:mod:`.placement`), divides them into batches
+of stacks (:mod:`.batches`), runs those (:mod:`.scheduler`), and writes the report (:mod:`.execution`).
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,7 @@ from sim.documented.report.write import PAGE_FILE
 from sim.documented.run.batches import Batch, Division, divide
 from sim.documented.run.execution import Keep, Output, Run
 from sim.documented.run.expectation import Accepted, broken_promises, entries_of
-from sim.documented.run.placement import StackPlacement, assign, places_for
+from sim.documented.run.placement import Assigned, StackPlacement, assign, places_for
 from sim.documented.run.remaining_time import RemainingTime
 from sim.documented.run.scheduler import Scheduler
 from sim.documented.run.sharding import split
@@ -89,84 +93,115 @@ class Selection:
 
 
 def selection_for(request: RunRequest, say: Say) -> Selection:
-    """For a run and for its ``--dry-run``. It only reads. Raises BadInput."""
+    """Decides which scenarios run, and on which stacks. It changes nothing, so ``--dry-run`` uses it too.
+
+    Raises BadInput.
+    """
     backend = BACKENDS[request.backend] if isinstance(request.backend, str) else request.backend
     topology_path = request.options.topology_path
     running = backend.find(request.stack, topology_path, say) if request.reuse else None
     file = running.file if running else read_topology_file(topology_path, say)
 
-    chosen, not_essential = _chosen(request, file.topology)
+    chosen, not_essential = _choose(request, file.topology)
     places = places_for(backend, file, request.options, running)
-    assigned, left_out = assign(chosen, places)
-    broken = broken_promises(file.topology, chosen, left_out, request.accepted, whole=request.whole)
-    if not (assigned or broken or any(one.name in request.named or not one.not_checked for one in left_out)):
-        raise BadInput(
-            f"None of the matching scenarios can run on this {places[0].noun}.",
-            evidence="; ".join(dict.fromkeys(one.reason for one in left_out)),
-            next_step=f"other scenarios (sim list), or a {places[0].noun} that has what they need",
-        )
+    assigned, without_place = assign(chosen, places)
+    broken = broken_promises(file.topology, chosen, without_place, request.accepted, whole=request.whole)
+    if not (assigned or broken):
+        _require_reportable_skip(without_place, request.named, places[0].noun)
 
-    division, shards = Division(request.jobs, request.keep, request.serial, request.watched), tuple[Shard, ...]()
+    division = Division(request.jobs, request.keep, request.serial, request.watched)
+    shards: tuple[Shard, ...] = ()
     if request.shard:
         shards = split(chosen, request.shard.count, file.topology, places[0].options.environment)
-        own = shards[request.shard.number - 1].scenarios
-        say(f"shard {request.shard.number}/{request.shard.count}: {len(own)} of {len(chosen)} scenarios")
-        division = replace(division, shard=frozenset(own))
+        names = shards[request.shard.number - 1].scenarios
+        say(f"shard {request.shard.number}/{request.shard.count}: {len(names)} of {len(chosen)} scenarios")
+        division = replace(division, shard=frozenset(names))
     batches, without_stack = divide(assigned, division, say)
-    scenarios = _in_order(chosen, batches)
-    everywhere = tuple(scenario for _, some in assigned for scenario in some) if shards else scenarios
-    skips = [one for one in (*left_out, *without_stack) if division.runs(one.name)]
-    left_out = tuple(replace(one, named=one.name in request.named) for one in (*skips, *not_essential))
-    main = assigned[0][0] if assigned else places[0]
-    return Selection(file, scenarios, batches, left_out, main, everywhere, shards, broken)
+
+    scenarios = _in_requested_order(chosen, batches)
+    skips = [skip for skip in (*without_place, *without_stack) if division.runs(skip.name)]
+    return Selection(
+        file=file,
+        scenarios=scenarios,
+        batches=batches,
+        left_out=tuple(replace(skip, named=skip.name in request.named) for skip in (*skips, *not_essential)),
+        main=assigned[0][0] if assigned else places[0],
+        everywhere=_all_scenarios(assigned) if shards else scenarios,
+        shards=shards,
+        broken_promises=broken,
+    )
 
 
-def _chosen(request: RunRequest, topology: Topology) -> tuple[Sequence[Scenario], list[LeftOut]]:
-    """The scenarios to place, and those that ``--essential`` leaves out although they were named."""
-    matching = request.choose(topology)
-    if not request.essential:
-        return matching, []
-    chosen = [scenario for scenario in matching if scenario.essential]
-    dropped = [scenario for scenario in matching if not scenario.essential]
-    return chosen, [skipped(one, "it is not essential", NotChecked.LEFT_OUT, "omit --essential") for one in dropped]
+def _choose(request: RunRequest, topology: Topology) -> tuple[Sequence[Scenario], list[LeftOut]]:
+    """Returns the scenarios to place, and those that ``--essential`` leaves out although they were named."""
+    chosen, left_out = [], []
+    for scenario in request.choose(topology):
+        if scenario.essential or not request.essential:
+            chosen.append(scenario)
+        else:
+            left_out.append(skipped(scenario, "it is not essential", NotChecked.LEFT_OUT, "omit --essential"))
+    return chosen, left_out
+
+
+def _require_reportable_skip(skips: Sequence[LeftOut], named: frozenset[str], noun: str) -> None:
+    """For a run without a scenario: raises BadInput unless a skipped one makes its verdict UNKNOWN."""
+    if any(skip.name in named or not skip.not_checked for skip in skips):
+        return
+    raise BadInput(
+        f"None of the matching scenarios can run on this {noun}.",
+        evidence="; ".join(dict.fromkeys(skip.reason for skip in skips)),
+        next_step=f"other scenarios (sim list), or a {noun} that has what they need",
+    )
+
+
+def _all_scenarios(assigned: Assigned) -> tuple[Scenario, ...]:
+    scenarios: list[Scenario] = []
+    for _place, of_place in assigned:
+        scenarios += of_place
+    return tuple(scenarios)
+
+
+def _in_requested_order(chosen: Sequence[Scenario], batches: Sequence[Batch]) -> tuple[Scenario, ...]:
+    """Returns the batches' scenarios, which are fitted to their stacks, in the order of ``chosen``."""
+    fitted: dict[str, Scenario] = {}
+    for batch in batches:
+        fitted |= {scenario.name: scenario for scenario in batch.scenarios}
+    return tuple(fitted[scenario.name] for scenario in chosen if scenario.name in fitted)
 
 
 def run_scenarios(request: RunRequest, output: Output) -> Record:
-    """Run the requested scenarios and write the report into ``request.reports``/``run_id``.
+    """Runs the requested scenarios and writes the report into ``request.reports``/``run_id``.
 
     Raises BadInput before anything starts. A stack that cannot be started or removed raises SimError, and Ctrl-C
     KeyboardInterrupt, after the report of what has run.
     """
-    chosen = selection_for(request, output.say)
-    with _new_run(request, chosen, output) as run:
-        # Not the run's clock, which is simulated in memory: the user waits in real time.
-        verdicts = VerdictFeed(len(chosen.scenarios), RemainingTime(chosen.batches), time.monotonic, output.verdict)
+    selection = selection_for(request, output.say)
+    with _new_run(request, selection, output) as run:
+        remaining_time = RemainingTime(selection.batches)
+        # Not the run's clock, which tests simulate: the user waits in real time.
+        verdicts = VerdictFeed(len(selection.scenarios), remaining_time, time.monotonic, output.verdict)
         scheduler = Scheduler(run, output, verdicts, request.worker)
-        scheduler.execute(chosen.batches)
+        scheduler.execute(selection.batches)
         record = scheduler.report()
-    for note in request.accepted.notes(record, _promise_keys(chosen)):
+    for note in request.accepted.notes(record, _promise_keys(selection)):
         output.say(note)
     return record
 
 
-def _promise_keys(chosen: Selection) -> list[str]:
-    """All that the topology gives up, also where no selected scenario tests it."""
-    return [one.key for one in given_up(chosen.file.topology)] + [one.key for one in chosen.broken_promises]
-
-
-def _in_order(chosen: Sequence[Scenario], batches: Sequence[Batch]) -> tuple[Scenario, ...]:
-    """The scenarios as they will run, in the order of the request."""
-    running = {scenario.name: scenario for batch in batches for scenario in batch.scenarios}
-    return tuple(running[scenario.name] for scenario in chosen if scenario.name in running)
+def _promise_keys(selection: Selection) -> list[str]:
+    """Returns the keys of all promises that the topology gives up, also where no selected scenario tests them."""
+    keys = [promise.key for promise in given_up(selection.file.topology)]
+    return keys + [promise.key for promise in selection.broken_promises]
 
 
 @contextmanager
-def _new_run(request: RunRequest, chosen: Selection, output: Output) -> Iterator[Run]:
-    """The run with its seed, clock and folder. The folder is removed if nothing was written there."""
-    file, scenarios, batches, main = chosen.file, chosen.scenarios, chosen.batches, chosen.main
-    left_out = (*chosen.left_out, *request.untested(file.topology, chosen.everywhere))
+def _new_run(request: RunRequest, selection: Selection, output: Output) -> Iterator[Run]:
+    """Creates the run with its seed, clock and folder. Removes the folder afterwards if it is still empty."""
+    file, scenarios, batches, main = selection.file, selection.scenarios, selection.batches, selection.main
+    left_out = (*selection.left_out, *request.untested(file.topology, selection.everywhere))
     seed = secrets.randbelow(2**32) if request.seed is None else request.seed
     output.say(f"seed {seed}")
+    has_workers = any(len(batch.stacks) > 1 for batch in batches)
     run = Run(
         document=file,
         environment=main.options.environment,
@@ -175,15 +210,15 @@ def _new_run(request: RunRequest, chosen: Selection, output: Output) -> Iterator
         runtime=main.backend.runtime,
         strict=request.strict,
         directory=new_run_directory(request.reports, datetime.now(UTC)),
-        clock=main.backend.clock(free_running=request.watched or any(len(batch.stacks) > 1 for batch in batches)),
+        clock=main.backend.clock(free_running=request.watched or has_workers),
         announce=output.announce,
         listen=output.listen,
         left_out=left_out,
-        entries=entries_of(scenarios, left_out, chosen.broken_promises, request.accepted),
-        broken_promises=chosen.broken_promises,
+        entries=entries_of(scenarios, left_out, selection.broken_promises, request.accepted),
+        broken_promises=selection.broken_promises,
         options=request.to_repeat,
         shard=request.shard.number if request.shard else 0,
-        shards=chosen.shards,
+        shards=selection.shards,
     )
     try:
         yield run

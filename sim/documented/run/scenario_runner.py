@@ -31,11 +31,11 @@ from sim.verdict import Verdict
 
 @dataclass(frozen=True, slots=True)
 class ScenarioRunner:
-    """The conditions of one run. ``seed`` alone determines every random choice of every scenario.
+    """Runs scenarios on one stack. ``seed`` alone determines every random choice of every scenario.
 
     ``resets``: reset the stack between scenarios where needed. Off where the stack belongs to the user.
-    ``beside_others``: other scenarios run at the same time. ``undecided``: the scenarios whose last attempt contention
-    has left so, with what was short. ``judged``: the verdicts of last attempts, where finding that out gave one.
+    ``beside_others``: other scenarios run at the same time. ``undecided``: by scenario, the resource whose
+    shortage has left its last attempt UNKNOWN. ``judged``: by scenario, its last attempt's verdict, if that is known.
     """
 
     topology: Topology
@@ -53,67 +53,74 @@ class ScenarioRunner:
     judged: dict[str, Verdict] = field(default_factory=dict)
 
     def run(self, scenarios: Sequence[Scenario], announce: Callable[[Scenario, int, int], None]) -> None:
-        """Run the scenarios in order. An error in one ends only that scenario, not the run."""
+        """Runs the scenarios in order. An error in one ends only that scenario, not the run."""
         changed_by = ""
         try:
             for number, scenario in enumerate(scenarios, start=1):
                 announce(scenario, number, len(scenarios))
                 if not changed_by or self.reset_before(changed_by, scenario):
-                    changed_by = self.reset_reason(scenario, whole=self.run_one(scenario))
+                    changed_by = self.reset_reason(scenario, completed=self.run_one(scenario))
         finally:
             self.stack.control.release()
 
-    def reset_reason(self, scenario: Scenario, *, whole: bool) -> str:
-        """The scenario's name if the stack must be reset after it, else empty."""
-        return scenario.name if self.resets and (scenario.needs_reset_after or not whole) else ""
+    def reset_reason(self, scenario: Scenario, *, completed: bool) -> str:
+        """Returns the scenario's name if the stack must be reset after it, else empty."""
+        return scenario.name if self.resets and (scenario.needs_reset_after or not completed) else ""
 
     def reset_before(self, changed_by: str, *scenarios: Scenario) -> bool:
-        """Reset the stack before the next scenarios.
-
-        On failure, record a failure of sim for them and return False.
+        """Resets the stack before these scenarios. On failure, records that for each of them and returns False.
 
         No scenario runs on a stack that was only partly reset.
         """
         problem = self.reset_after(changed_by)
-        for scenario in scenarios if problem else ():
-            self._context(scenario).record(RIG_FAULT, "", Outcome.FAILED, message=problem)
+        if problem:
+            for scenario in scenarios:
+                _record_rig_fault(self._context(scenario), problem)
         return not problem
 
     def reset_after(self, changed_by: str) -> str:
-        """Reset the stack and record the result under its own scenario name.
+        """Resets the stack, and records the result under a scenario name of its own.
 
-        Returns why the stack is not fresh, else empty.
+        Returns why the stack is not in its initial state; empty if it is.
         """
-        now_s = self.clock.now_s
-        began_s = now_s() - self.origin_s
+        began_s = self._elapsed_s()
         try:
-            done = self.stack.reset()
+            reset = self.stack.reset()
         except SimError as error:
             problem = f"the stack could not be reset after {changed_by}: {error}"
-            self._note(began_s, "", Outcome.INDETERMINATE, message=problem)
+            self._record_reset(began_s, "", Outcome.INDETERMINATE, message=problem)
             return problem
-        for part in done.parts:
-            outcome = Outcome.FAILED if part.left else Outcome.OK
-            detail = {"removed": part.removed, "returned": part.returned, "left": list(part.left[:5])}
-            self._note(
-                now_s() - self.origin_s, part.part, outcome, kind=part.kind, found=list(part.found[:20]), **detail
+        for part in reset.parts:
+            self._record_reset(
+                self._elapsed_s(),
+                part.part,
+                Outcome.FAILED if part.left else Outcome.OK,
+                kind=part.kind,
+                found=list(part.found[:20]),
+                removed=part.removed,
+                returned=part.returned,
+                left=list(part.left[:5]),
             )
-        self._note(
-            now_s() - self.origin_s,
+        self._record_reset(
+            self._elapsed_s(),
             "",
-            Outcome.FAILED if done.problem else Outcome.OK,
+            Outcome.FAILED if reset.problem else Outcome.OK,
             after=changed_by,
-            took_s=round(done.took_s, 4),
-            canaries=done.canaries,
-            unseen=list(done.unseen),
+            took_s=round(reset.took_s, 4),
+            canaries=reset.canaries,
+            unseen=list(reset.unseen),
         )
-        return f"the reset was incomplete after {changed_by}: {done.problem}" if done.problem else ""
+        return f"the reset was incomplete after {changed_by}: {reset.problem}" if reset.problem else ""
+
+    def _elapsed_s(self) -> float:
+        """Returns the time as the history counts it."""
+        return self.clock.now_s() - self.origin_s
 
     def _reset_unrecorded(self) -> str:
-        """For a scenario that resets again and again, and records the results itself."""
+        """Resets the stack for a scenario that does so repeatedly, and records the results itself."""
         return self.stack.reset().problem
 
-    def _note(self, t_s: float, target: str, outcome: Outcome, **detail: Any) -> None:
+    def _record_reset(self, t_s: float, target: str, outcome: Outcome, **detail: Any) -> None:
         self.history.append(Observation(t_s, RESET, "rig", RESET, target, outcome, detail))
 
     def _context(self, scenario: Scenario) -> ScenarioContext:
@@ -135,54 +142,66 @@ class ScenarioRunner:
         )
 
     def run_again(self, scenario: Scenario, attempt: int, why: str) -> bool:
-        """:meth:`run_one` as a further attempt, with the same choices."""
+        """Marks a further attempt in the history, and runs it as :meth:`run_one` does."""
         self._context(scenario).record(ATTEMPT_MARK, "", Outcome.OK, number=attempt, why=why)
         return replace(self, attempt=attempt).run_one(scenario)
 
     def run_one(self, scenario: Scenario) -> bool:
-        """Run one scenario. False when sim failed on the way, because the stack may then have changed.
+        """Runs one scenario. Returns False when sim itself failed, because the stack may then have changed.
 
         An interruption is recorded before it is raised again.
         """
         self.judged.pop(scenario.name, None)
         self._follow_pods()
-        plan = self.stack.plan
         context = self._context(scenario)
         safeguard = self.stack.safeguard if isinstance(self.stack, Guarded) else context.safeguard
-        try:
-            safeguard.raise_if_stopped()
-        except Stopped as stop:
-            context.record(RIG_FAULT, "", Outcome.FAILED, message=str(stop), stopped=True)
-            return True
-        if absent := self._absent(scenario):
-            context.record(RIG_FAULT, "", Outcome.FAILED, message=f"this stack has no {', '.join(absent)}")
-            return True
-        if scenario.absent_servers:
-            kinds = sorted({server.kind for server in plan.servers})
-            context.record(ABSENT, "", Outcome.OK, servers=scenario.absent_servers, kinds=kinds)
-        if self.needed.record_down(scenario, context, BEFORE, self._follow_pods):
-            return True
+        if not self._check_preconditions(scenario, context, safeguard):
+            return True  # nothing has run, so nothing has changed
         if isinstance(self.stack, OnCluster):
             self.needed.wait_until_ready(scenario, context, self.stack)
             context = self._context(scenario)  # with the addresses that the pods have now
-        began_s = self.clock.now_s() - self.origin_s
-        recorder = FailureRecorder(self.stack, self.clock, self.history, self.origin_s)
-        # Beside others, requests that fail are not those of a scenario that sends none.
-        unwatched, whole = self.beside_others and "gateway" not in scenario.needs, False
-        try:
-            with nullcontext() if unwatched else recorder.during(scenario.name):
-                whole = _run(scenario, context, safeguard)
-        except Stopped as stop:  # also from the count of failed requests, before or after the scenario
-            if not whole:
-                context.record(RIG_FAULT, "", Outcome.FAILED, message=str(stop), stopped=True)
-        if why := why_tunnel_was_lost(self.origin_s + began_s):
-            context.record(RIG_FAULT, "", Outcome.FAILED, message=why, stopped=True)
-            whole = False
-        if not whole:
+
+        began_s = self._elapsed_s()
+        completed = self._run_recording_failed_requests(scenario, context, safeguard)
+        if reason := why_tunnel_was_lost(self.origin_s + began_s):
+            _record_rig_fault(context, reason, stopped=True)
+            completed = False
+        if not completed:
             self.needed.forget()
         self.needed.record_down(scenario, context, AFTER, self._follow_pods)
         self._conclude_attempt(scenario, context, began_s)
-        return whole
+        return completed
+
+    def _check_preconditions(self, scenario: Scenario, context: ScenarioContext, safeguard: Safeguard) -> bool:
+        """Returns whether the scenario can run. If the run was stopped or a server is missing, it records that."""
+        try:
+            safeguard.raise_if_stopped()
+        except Stopped as stop:
+            _record_rig_fault(context, str(stop), stopped=True)
+            return False
+        if absent := self._absent(scenario):
+            _record_rig_fault(context, f"this stack has no {', '.join(absent)}")
+            return False
+        if scenario.absent_servers:
+            kinds = sorted({server.kind for server in context.plan.servers})
+            context.record(ABSENT, "", Outcome.OK, servers=scenario.absent_servers, kinds=kinds)
+        return not self.needed.record_down(scenario, context, BEFORE, self._follow_pods)
+
+    def _run_recording_failed_requests(
+        self, scenario: Scenario, context: ScenarioContext, safeguard: Safeguard
+    ) -> bool:
+        """Runs the scenario, and records the gateway's failed requests meanwhile. Returns whether it ran to its end."""
+        recorder = FailureRecorder(self.stack, self.clock, self.history, self.origin_s)
+        # Beside others, requests that fail are not those of a scenario that sends none.
+        is_unwatched = self.beside_others and "gateway" not in scenario.needs
+        completed = False
+        try:
+            with nullcontext() if is_unwatched else recorder.during(scenario.name):
+                completed = _run_recording_errors(scenario, context, safeguard)
+        except Stopped as stop:  # also from the count of failed requests, before or after the scenario
+            if not completed:
+                _record_rig_fault(context, str(stop), stopped=True)
+        return completed
 
     def _conclude_attempt(self, scenario: Scenario, context: ScenarioContext, began_s: float) -> None:
         verdict, shortage = conclude_attempt(scenario, context, began_s)
@@ -192,7 +211,7 @@ class ScenarioRunner:
             self.undecided[scenario.name] = shortage
 
     def live_verdict(self, scenario: Scenario) -> LiveVerdict:
-        """Of a scenario that gets no further attempt. The last one decides, because only an UNKNOWN is repeated."""
+        """Returns the verdict of a scenario's last attempt. That decides, because only an UNKNOWN is repeated."""
         verdict = self.judged.pop(scenario.name, None)
         if verdict is None:
             verdict, _ = judge_attempt(scenario, latest_evidence(self._context(scenario)))
@@ -200,12 +219,12 @@ class ScenarioRunner:
         return LiveVerdict(scenario.name, verdict.status, reason, verdict.beyond_fidelity, bool(verdict.contradiction))
 
     def _absent(self, scenario: Scenario) -> list[str]:
-        """The kinds of servers and the services that it needs, and that the stack lacks."""
+        """Returns the kinds of servers and the services that the scenario needs and the stack lacks."""
         plan = self.stack.plan
         absent: list[str] = [kind for kind in scenario.needs if not plan.of_kind(kind)]
         if scenario.all_services:
-            up = {server.app for server in plan.servers}
-            absent += [name for name in deployment_names(self.topology) if name not in up]
+            running = {server.app for server in plan.servers}
+            absent += [name for name in deployment_names(self.topology) if name not in running]
         return absent
 
     def _follow_pods(self) -> None:
@@ -214,7 +233,13 @@ class ScenarioRunner:
                 self.stack.follow_pods()
 
 
-def _run(scenario: Scenario, context: ScenarioContext, safeguard: Safeguard) -> bool:
+def _record_rig_fault(context: ScenarioContext, message: str, **detail: Any) -> None:
+    """Records a failure of sim itself, which keeps the scenario from passing."""
+    context.record(RIG_FAULT, "", Outcome.FAILED, message=message, **detail)
+
+
+def _run_recording_errors(scenario: Scenario, context: ScenarioContext, safeguard: Safeguard) -> bool:
+    """Calls the scenario, and records its error instead of raising it. Returns whether it ran to its end."""
     try:
         with safeguard.declaring(scenario.effect):
             scenario.run(replace(context, safeguard=safeguard))
@@ -222,16 +247,16 @@ def _run(scenario: Scenario, context: ScenarioContext, safeguard: Safeguard) -> 
         raise
     except KeyboardInterrupt:
         # The observations so far are still judged, but an interrupted scenario must not pass as complete.
-        context.record(RIG_FAULT, "", Outcome.FAILED, message=INTERRUPTED)
+        _record_rig_fault(context, INTERRUPTED)
         raise
     except OwnScenarioError as error:
         crashed = not isinstance(error.__cause__, SimError)
-        context.record(RIG_FAULT, "", Outcome.FAILED, message=str(error), own_scenario=True, rig_error=crashed)
+        _record_rig_fault(context, str(error), own_scenario=True, rig_error=crashed)
         return False
     except SimError as error:
-        context.record(RIG_FAULT, "", Outcome.FAILED, message=error_text(error))
+        _record_rig_fault(context, error_text(error))
         return False
     except Exception as error:  # noqa: BLE001 - a bug in a scenario must neither end the run nor look like a pass
-        context.record(RIG_FAULT, "", Outcome.FAILED, message=error_text(error), rig_error=True)
+        _record_rig_fault(context, error_text(error), rig_error=True)
         return False
     return True

@@ -1,4 +1,4 @@
-"""The scenarios of a run on one running stack, in this process or in a worker's."""
+"""Runs the scenarios of a run on one running stack, in this process or in a worker's."""
 
 from __future__ import annotations
 
@@ -31,36 +31,45 @@ class StackSession:
     _opened: ExitStack = field(default_factory=ExitStack)
 
     def start_metering(self, run_pid: int) -> None:
-        """Measure contention until the session is closed. ``run_pid``: the run's process, a worker's parent."""
+        """Measures contention until the session is closed. ``run_pid``: the run's process, a worker's parent."""
         stack = self.runner.stack
         if not stack.servers.modelled and stack.control.host() is not None:
             meter = self._opened.enter_context(metering(stack.id, run_pid, self.runner.origin_s))
             self.runner = replace(self.runner, meter=meter)
 
     def run(self, step: Step, announce: Callable[[Scenario], None]) -> bool:
-        """False when sim failed on the way, so that servers may be missing."""
+        """Runs the scenarios of one step. Returns False when sim itself failed, so that servers may be missing."""
         runner = self.runner
+        is_single = len(step) == 1
         self.begun += step
-        if len(step) == 1:
+        if is_single:
             announce(step[0])
         if self._changed_by and not runner.reset_before(self._changed_by, *step):
             for scenario in step:
                 self._conclude(scenario)
             return False
-        if len(step) == 1:
-            whole = runner.run_one(step[0])
+
+        if is_single:
+            completed = runner.run_one(step[0])
             self._conclude_if_decided(step[0])
         else:
-            whole = run_together(
+            completed = run_together(
                 step, runner.stack, runner.clock, announce, self._run_beside_others, on_end=self._conclude_if_decided
             )
-        reasons = (runner.reset_reason(scenario, whole=whole) for scenario in reversed(step))
-        self._changed_by = next(filter(None, reasons), "")
+        self._changed_by = self._last_to_change_stack(step, completed=completed)
+
         for scenario in step:
             if scenario.name in runner.undecided:
-                whole = self._repeat_while_undecided(scenario, whole=whole)
+                completed = self._repeat_while_undecided(scenario, completed=completed)
                 self._conclude(scenario)
-        return whole
+        return completed
+
+    def _last_to_change_stack(self, step: Step, *, completed: bool) -> str:
+        """Returns the name of the step's last scenario after which the stack needs a reset; empty if there is none."""
+        for scenario in reversed(step):
+            if name := self.runner.reset_reason(scenario, completed=completed):
+                return name
+        return ""
 
     def _conclude_if_decided(self, scenario: Scenario) -> None:
         if scenario.name not in self.runner.undecided:
@@ -70,28 +79,30 @@ class StackSession:
         if self.conclude is not None:
             self.conclude(self.runner.live_verdict(scenario))
 
-    def _repeat_while_undecided(self, scenario: Scenario, *, whole: bool) -> bool:
-        """Each further attempt has the stack to itself, in the state that the first one found.
+    def _repeat_while_undecided(self, scenario: Scenario, *, completed: bool) -> bool:
+        """Repeats a scenario that contention has left undecided. Returns False when sim itself failed.
 
-        A stack that may not be reset is in that state only if the attempt before has undone all that it did.
+        Each further attempt has the stack to itself, in the state that the first one found. A stack that may not be
+        reset is in that state only if the attempt before has undone all that it did.
         """
         runner = self.runner
         for attempt in range(2, MOST_ATTEMPTS + 1):
             shortage = runner.undecided.pop(scenario.name, "")
-            if not shortage or scenario.runs_first or not (whole or runner.resets):
+            can_start_afresh = completed or runner.resets
+            if not shortage or scenario.runs_first or not can_start_afresh:
                 break
             if runner.resets and runner.reset_after(scenario.name):
                 self._changed_by = scenario.name
                 return False
-            whole = runner.run_again(scenario, attempt, shortage)
-            self._changed_by = runner.reset_reason(scenario, whole=whole)
-        return whole
+            completed = runner.run_again(scenario, attempt, shortage)
+            self._changed_by = runner.reset_reason(scenario, completed=completed)
+        return completed
 
     def _run_beside_others(self, scenario: Scenario, clock: Clock) -> bool:
         return replace(self.runner, clock=clock, beside_others=True).run_one(scenario)
 
     def record_signals(self) -> None:
-        """After the last step: what boards and alerts showed while requests failed."""
+        """Records what dashboards and alerts showed while requests failed. Call it after the last step."""
         runner = self.runner
         record_signals(runner.stack, runner.topology, runner.clock, runner.history, runner.origin_s)
 

@@ -16,7 +16,7 @@ from sim.documented.topology.plan.order import start_order, with_dependencies
 from sim.documented.topology.plan.policies import documented_policies
 from sim.errors import BadInput
 from sim.topology.model import EnvironmentName, Topology
-from sim.topology.plan.model import PLACEHOLDER, Plan, ServerKind, ServerSpec
+from sim.topology.plan.model import PLACEHOLDER, Departure, Plan, ServerKind, ServerSpec
 from sim.topology.plan.resolver import deployment_or_none, servers_to_start
 from sim.topology.programs import host_names
 from sim.topology.resolved_image import ResolvedImage
@@ -38,7 +38,7 @@ def build_plan(
     also: Sequence[str] = (),
     source_address: str = "",
 ) -> Plan:
-    """Plan the servers of ``environment`` on ``subnet`` (a /24).
+    """Plans the servers of ``environment`` on ``subnet`` (a /24).
 
     ``images`` has one image per component and, by deployment name, the real image of each service that has one.
     ``only`` names services or servers: the plan then has only those and what they need. ``kinds`` selects servers of
@@ -51,23 +51,27 @@ def build_plan(
     draft = PlanDraft(
         topology, environment, images, subnet, environment_limits, None, declares_queues, backing, source_address
     )
-    servers = _servers(draft)
+    servers = _plan_servers(draft)
+
     replaced = services_named(topology, servers, only) if backing else ()
-    named_servers = _without(topology, replaced, only)
+    named = _names_without_services(topology, only, replaced)
     chosen = backing_servers(servers, replaced)
-    if named_servers or not replaced:
-        chosen |= _chosen(topology, servers, named_servers, kinds)
+    if named or not replaced:
+        chosen |= _choose(topology, servers, named, kinds)
     if also:
-        chosen |= _chosen(topology, servers, also, None)
+        chosen |= _choose(topology, servers, also, None)
     if chosen != _default_servers(servers):
         # Plan again, now knowing which servers will run, so that monitoring is configured only for those.
         draft = PlanDraft(
             topology, environment, images, subnet, environment_limits, chosen, declares_queues, backing, source_address
         )
-        servers = _servers(draft)
-    kept = tuple(server for server in servers if server.name in chosen)
-    secrets = {name for server in (*kept, *replaced) for name in secret_names_of(server)}
-    named = {server.name for server in kept} | {server.app for server in kept} | {server.kind for server in kept}
+        servers = _plan_servers(draft)
+    running = tuple(server for server in servers if server.name in chosen)
+
+    secret_names: set[str] = set()
+    for server in (*running, *replaced):
+        secret_names |= secret_names_of(server)
+    store_metrics_port = metrics_endpoint(images["object-store"], topology.object_store.api_port)[0]
     return Plan(
         platform=topology.name,
         environment=environment,
@@ -75,58 +79,77 @@ def build_plan(
         cluster_domain=topology.cluster_domain,
         subnet=subnet,
         source_address=source_address,
-        servers=start_order(kept),
-        secret_names=tuple(sorted(secrets)),
-        departures=(
-            *(d for d in draft.departures if d.server in named),
-            *stack_differences(topology, environment, kept),
-        ),
+        servers=start_order(running),
+        secret_names=tuple(sorted(secret_names)),
+        departures=(*_departures_of(running, draft), *stack_differences(topology, environment, running)),
         pause_image=images["pause"],
         tools_image=images["network-tools"],
-        policies=documented_policies(
-            topology, environment, metrics_endpoint(images["object-store"], topology.object_store.api_port)[0]
-        )
-        + added_policies(topology, environment, chosen),
+        policies=(
+            *documented_policies(topology, environment, store_metrics_port),
+            *added_policies(topology, environment, chosen),
+        ),
     )
+
+
+def _departures_of(servers: Sequence[ServerSpec], draft: PlanDraft) -> list[Departure]:
+    """Returns the draft's departures that name one of these servers, its application or its kind."""
+    names: set[str] = set()
+    for server in servers:
+        names |= {server.name, server.app, server.kind}
+    return [departure for departure in draft.departures if departure.server in names]
 
 
 def server_kinds(
     topology: Topology, environment: EnvironmentName, images: Mapping[str, ResolvedImage], subnet: str
 ) -> set[ServerKind]:
     """The kinds of which this environment has a server, also those that run on request only."""
-    return {server.kind for server in _servers(PlanDraft(topology, environment, images, subnet))}
+    return {server.kind for server in _plan_servers(PlanDraft(topology, environment, images, subnet))}
 
 
-def _servers(draft: PlanDraft) -> tuple[ServerSpec, ...]:
-    planned = tuple(server for kind in KINDS.values() for server in planner_of(kind)(draft))
-    for kind, documented in draft.topology.servers.items():
-        if documented.name not in {server.name for server in planned if server.kind == kind}:
+def _plan_servers(draft: PlanDraft) -> tuple[ServerSpec, ...]:
+    """Plans the servers of every kind. Raises BadInput for an entry of ``servers`` that no kind has planned."""
+    servers: list[ServerSpec] = []
+    for kind in KINDS.values():
+        servers += planner_of(kind)(draft)
+    for kind_name, entry in draft.topology.servers.items():
+        if not any(server.kind == kind_name and server.name == entry.name for server in servers):
             raise BadInput(
-                f"servers.{kind}: no server of that kind is planned from this section.",
+                f"servers.{kind_name}: no server of that kind is planned from this section.",
                 next_step="remove it, or see CONTRIBUTING.md on how to add a kind of server",
             )
-    more = host_names(draft.topology)
-    # In front, because the last alias is the fully qualified name.
-    return tuple(replace(s, aliases=(*more[s.app], *s.aliases)) if s.app in more else s for s in planned)
+    further_names = host_names(draft.topology)
+    for index, server in enumerate(servers):
+        if server.app in further_names:
+            # In front, because the last alias is the fully qualified name.
+            servers[index] = replace(server, aliases=(*further_names[server.app], *server.aliases))
+    return tuple(servers)
 
 
 def secret_names_of(server: ServerSpec) -> set[str]:
-    """The secrets whose values the server or its clients need."""
+    """Returns the names of the secrets whose values the server or its clients need."""
     texts = [*server.environment.values(), *(file.content for file in server.files)]
-    texts += server.program.given.values() if server.program else ()
-    found = {name for text in texts for name in PLACEHOLDER.findall(text)}
-    return found | {value for key, value in server.facts.items() if key.endswith("_secret")}
+    if server.program:
+        texts += server.program.given.values()
+    names = {value for key, value in server.facts.items() if key.endswith("_secret")}
+    for text in texts:
+        names.update(PLACEHOLDER.findall(text))
+    return names
 
 
-def _chosen(
+def _choose(
     topology: Topology, servers: Sequence[ServerSpec], only: Sequence[str], kinds: frozenset[ServerKind] | None
 ) -> frozenset[str]:
-    after = {server.name: (*server.after, server.pod) for server in servers}
+    """Returns the names of the servers that ``only`` or else ``kinds`` selects, and of their dependencies."""
+    selected: list[str] = []
     if only:
-        return with_dependencies([name for given in only for name in _needed_by(topology, servers, given)], after)
-    if kinds is not None:
-        return with_dependencies([server.name for server in servers if server.kind in kinds], after)
-    return with_dependencies(sorted(_default_servers(servers)), after)
+        for name in only:
+            selected += _needed_by(topology, servers, name)
+    elif kinds is not None:
+        selected = [server.name for server in servers if server.kind in kinds]
+    else:
+        selected = sorted(_default_servers(servers))
+    dependencies = {server.name: (*server.after, server.pod) for server in servers}
+    return with_dependencies(selected, dependencies)
 
 
 def _default_servers(servers: Sequence[ServerSpec]) -> frozenset[str]:
@@ -134,8 +157,10 @@ def _default_servers(servers: Sequence[ServerSpec]) -> frozenset[str]:
     return frozenset(server.name for server in servers if not KINDS[server.kind].on_request)
 
 
-def _without(topology: Topology, services: Sequence[ServerSpec], names: Sequence[str]) -> tuple[str, ...]:
-    """``names`` without the services' own pods."""
+def _names_without_services(
+    topology: Topology, names: Sequence[str], services: Sequence[ServerSpec]
+) -> tuple[str, ...]:
+    """Returns the names that do not stand for one of these services."""
     apps = {service.app for service in services}
     return tuple(name for name in names if deployment_or_none(name, topology) not in apps)
 
@@ -145,10 +170,10 @@ def _needed_by(topology: Topology, servers: Sequence[ServerSpec], given: str) ->
 
     A service also needs the service that declares its queues, and a cluster's node needs the other nodes.
     """
-    found = list(servers_to_start(given, servers))
-    if any(server.kind == "service" and server.keeps_contract for server in found) and has_coordinator(topology):
-        found += [server for server in servers if server.app == topology.services[COORDINATOR].name]
+    needed = list(servers_to_start(given, servers))
+    if any(server.kind == "service" and server.keeps_contract for server in needed) and has_coordinator(topology):
+        needed += [server for server in servers if server.app == topology.services[COORDINATOR].name]
     # A single node would wait for the others until it times out.
-    clustered = {server.kind for server in found if KINDS[server.kind].cluster_name}
-    found += [server for server in servers if server.kind in clustered]
-    return tuple(server.name for server in found)
+    clustered = {server.kind for server in needed if KINDS[server.kind].cluster_name}
+    needed += [server for server in servers if server.kind in clustered]
+    return tuple(server.name for server in needed)
