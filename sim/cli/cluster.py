@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 import click
 
 from sim.cli import options
-from sim.cli.cluster_power import power
 from sim.cli.stack.stacks import remove_stack
 from sim.cli.terminal.consent import require_consent, yes_option
 from sim.cli.terminal.spinner import say, spinner
@@ -35,9 +34,6 @@ def _cluster_option(command: options.Command) -> options.Command:
 @click.group()
 def cluster() -> None:
     """Run a real Kubernetes cluster on loopback, whose nodes are local containers."""
-
-
-cluster.add_command(power)
 
 
 @cluster.command()
@@ -171,6 +167,27 @@ def sync(*, application: str, prune: bool, stack: str | None) -> int:
         found = asking.sync(open_cluster(resolve_cluster_id(stack)).api, SystemClock(), application, prune=prune)
     click.echo("\n".join(asking.result_lines(application, found)))
     return EXIT_PASS if asking.succeeded(found) else EXIT_PLATFORM_FAILED
+
+
+@cluster.command()
+@click.argument("names", metavar="[NODE]...", nargs=-1)
+@click.argument("state", type=click.Choice(["off", "on"]))
+@click.option("--zone", metavar="NAME", help="All nodes of this zone.")
+@click.option("--stack", metavar="ID", help="Which cluster, when several are up. Default: the only one.")
+def power(*, names: tuple[str, ...], state: str, zone: str | None, stack: str | None) -> None:
+    """Power nodes off or on. A node is killed with its pods, and Kubernetes has to detect the failure."""
+    with spinner("loading"):
+        from sim.cluster.cluster import resolve_cluster_id  # noqa: PLC0415 - drivers are imported only when needed
+        from sim.cluster.lifecycle import open_with_real_nodes  # noqa: PLC0415
+        from sim.cluster.nodes.power import chosen_nodes, set_power  # noqa: PLC0415
+
+    running = open_with_real_nodes(resolve_cluster_id(stack), say)
+    nodes = chosen_nodes(running.cluster.nodes, names, zone)
+    for node in nodes:
+        set_power(running, node, on=state == "on")
+    click.echo(f"power {state}: {', '.join(nodes)}")
+    if state == "off":
+        click.echo("The nodes become NotReady after the node monitor grace period: kubectl get nodes --watch")
 
 
 def _zones(text: str, nodes: int) -> tuple[str, ...]:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
+from sim.cluster.api import KubernetesApi
 from sim.cluster.applying import Applier, in_order
 from sim.cluster.inspection.parts import with_installed
 from sim.cluster.manifests import ManifestsToApply
@@ -14,21 +15,23 @@ from sim.cluster.operators import certificates
 from sim.cluster.operators.kinds import CERTIFICATES
 from sim.cluster.operators.objects import secret_values
 from sim.cluster.operators.real.installing import installed_operators
+from sim.cluster.operators.secret_store import NAMESPACE, entry_name, stored_secrets
 from sim.cluster.resources import SECRETS
 from sim.cluster.running import RunningCluster
 from sim.documented.backends.preparing import complete_plan
 from sim.documented.containers.startup import Progress
 from sim.documented.kubernetes.objects import beside_the_overlay, planned_objects
-from sim.documented.kubernetes.secrets import platform_secrets
 from sim.documented.kubernetes.stack import ClusterStack, SavedPlatform, load_platform, save_platform
 from sim.documented.kubernetes.starting import wait_for_jobs, wait_for_rollouts, wait_for_servers
 from sim.documented.kubernetes.under_test import ClusterAccess
 from sim.documented.servers.rabbitmq.plan import COOKIE_SECRET
+from sim.documented.servers.vault.entries import vault_places
 from sim.errors import BadInput, Refused, Unreachable
 from sim.stacks.saved import active_faults, freshness, state
 from sim.stacks.saved.state import StackState
 from sim.support.waiting import poll
 from sim.topology.load import TopologyFile, parse_topology
+from sim.topology.model import Topology
 from sim.topology.plan.model import Plan
 
 if TYPE_CHECKING:
@@ -157,3 +160,20 @@ def _secrets(running: RunningCluster, plan: Plan) -> dict[str, str]:
             pem = "".join(values.get(part, "") for part in parts)
             found[ingress.facts["certificate_secret"]] = pem.replace("\n", "\\n")
     return found
+
+
+def platform_secrets(api: KubernetesApi, topology: Topology, names: Iterable[str]) -> dict[str, str]:
+    """Returns the plan's secrets by name, from the store that stands in for Vault on a cluster.
+
+    An earlier release kept all in one entry, called like the platform. Its values carry over: volumes depend on them.
+    """
+    earlier = secret_values(api.get(SECRETS, NAMESPACE, entry_name(topology.name)))
+    by_entry: dict[str, dict[str, str]] = {}
+    for name, place in vault_places(topology, names).items():
+        by_entry.setdefault(place.path, {})[place.name] = name
+    secrets: dict[str, str] = {}
+    for path, wanted in by_entry.items():
+        carried_over = {property_: earlier[name] for property_, name in wanted.items() if name in earlier}
+        values = stored_secrets(api, path, wanted, carried_over)
+        secrets |= {name: values[property_] for property_, name in wanted.items()}
+    return secrets

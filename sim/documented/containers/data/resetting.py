@@ -2,7 +2,7 @@
 
 Heals faults, restores configuration and data, and verifies the result: a canary is stored in every component that holds
 data, and the comparison that must find no difference afterwards has to find the canaries first. The expected contents
-were recorded when the stack came up (:mod:`.freshness`). An interrupted reset must be repeated
+were recorded when the stack came up (:mod:`sim.stacks.saved.freshness`). An interrupted reset must be repeated
 from the beginning; until then no scenario runs on that stack.
 """
 

@@ -23,7 +23,7 @@ from sim.cluster.operators.secret_store import entry_name, generated_values
 from sim.cluster.operators.traefik_routes import Routing, dynamic_configuration, problem_of
 from sim.cluster.resources import Object
 from sim.documented.backends.preparing import StackOptions, planner
-from sim.documented.kubernetes.secrets import platform_secrets
+from sim.documented.kubernetes.deploying import platform_secrets
 from sim.documented.render.documented import documented_images
 from sim.documented.render.kustomize.entry import certificate, ingress_objects
 from sim.documented.render.kustomize.messaging import broker_objects
