@@ -23,7 +23,6 @@ def open_manifests(stack_id: str, *, only_started: bool = False) -> ManifestStac
     Raises RigError for one that is stopped.
     """
     from sim.cluster.own_cluster import was_left_in_use
-    from sim.develop.attaching import undo_drills
     from sim.develop.stack import ManifestStack
 
     if has_stopped(stack_id):
@@ -37,6 +36,8 @@ def open_manifests(stack_id: str, *, only_started: bool = False) -> ManifestStac
         with state.ownership(stack_id):
             active_faults.heal(stack_id, stack.engine, active_faults.is_orphaned)
     if was_left_in_use(stack_id) and not state.owner_alive(stack_id):
+        from sim.develop.attaching import undo_drills
+
         with state.ownership(stack_id):
             undo_drills(stack.running, stack.deployment)
     return stack

@@ -9,19 +9,16 @@ from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
-from typing import NoReturn, cast
+from typing import TYPE_CHECKING, NoReturn, cast
 
 from sim.cluster.inspection.readiness import has_condition
 from sim.cluster.lifecycle import open_cluster
 from sim.cluster.pods.view import PodView
 from sim.cluster.resources import Object, name_of, namespace_of
 from sim.develop.addresses import Addresses, Ports, publish_addresses, read_addresses
-from sim.develop.checkpoints.checkpoints import Checkpoints
-from sim.develop.checkpoints.resetting import reset
 from sim.develop.control import WorkloadControl
 from sim.develop.data import ServerData
 from sim.develop.saved import load_deployment, save_deployment
-from sim.develop.secret_values import adopt_secrets
 from sim.develop.variables import LocalVariables
 from sim.develop.workloads import JOB, Workloads
 from sim.engine.connection import connect
@@ -44,6 +41,9 @@ from sim.topology.plan.model import LOOPBACK, Limits, Plan, ServerSpec
 from sim.topology.plan.resolver import server_called
 from sim.verify.cluster.rollout import has_old_pods, is_steady
 from sim.verify.cluster.view import CONTROLLERS, controller_of
+
+if TYPE_CHECKING:
+    from sim.develop.checkpoints.checkpoints import Checkpoints
 
 OUTDATED = "outdated"
 _FORWARDING_TIMEOUT_S = 10.0
@@ -87,8 +87,13 @@ class ManifestStack(LiveStack):
         )
         super().__init__(saved, control)
         self.data = ServerData(self.workloads, control, checkpoints.folder(stack_id))
-        self.checkpoints = Checkpoints(self.running, self.deployment, self.workloads, control, self.data)
         self.follow_pods()
+
+    @cached_property
+    def checkpoints(self) -> Checkpoints:
+        from sim.develop.checkpoints.checkpoints import Checkpoints  # noqa: PLC0415 - loads the drills; not for sim status
+
+        return Checkpoints(self.running, self.deployment, self.workloads, self.engine, self.data)
 
     @property
     def control(self) -> Control:
@@ -211,6 +216,9 @@ class ManifestStack(LiveStack):
 
     def reset(self) -> Reset:
         """A return to the first start may change the logins: to a snapshot's, or to the manifests' present ones."""
+        from sim.develop.checkpoints.resetting import reset  # noqa: PLC0415 - not for sim status
+        from sim.develop.secret_values import adopt_secrets  # noqa: PLC0415
+
         first = checkpoints.load(self.id, checkpoints.FIRST_START)
         if first is None or freshness.is_set_aside(self.id):
             return reset(self.checkpoints)

@@ -12,7 +12,6 @@ import click
 from click.core import ParameterSource
 
 from sim.cli import options
-from sim.cli.stack.up_documented import print_started
 from sim.cli.terminal.consent import require_consent, yes_option
 from sim.cli.terminal.progress import startup_progress
 from sim.cli.terminal.spinner import say, spinner
@@ -115,6 +114,7 @@ def restore(context: click.Context, *, file: Path, name: str, ports: tuple[str, 
     A snapshot of your own manifests replaces the data of the stack that --stack names, if that is up. Without
     --stack it asks before it does that to this project's.
     """
+    from sim.cli.stack.up_documented import print_started  # noqa: PLC0415
     from sim.documented.containers.data.snapshot import stack_spec  # noqa: PLC0415
     from sim.documented.containers.lifecycle import start_stack  # noqa: PLC0415
     from sim.engine.connection import connect  # noqa: PLC0415 - drivers are imported only when needed
