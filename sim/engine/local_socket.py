@@ -12,11 +12,14 @@ import socket
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 from urllib.parse import urlencode
 
 from sim.engine.connection import PROBE_TIMEOUT_S, TIMEOUT_S, candidate_addresses, connect
 from sim.engine.tunnel.sharing import Tunnel
+
+if TYPE_CHECKING:
+    import docker
 
 
 class _ListingApi(Protocol):
@@ -70,6 +73,11 @@ def connect_for_listing() -> ContainerLister:
     except OSError:
         client = None
     return client or connect()
+
+
+def full_client(client: ContainerLister) -> docker.DockerClient:
+    """Returns a client that can do more than list: the given one, if it can. Raises RigError."""
+    return connect() if isinstance(client, _SocketClient) else client
 
 
 def _local_client() -> ContainerLister | None:

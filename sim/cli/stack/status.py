@@ -11,8 +11,7 @@ from sim.cli.stack.status_view import fault_warnings, print_secrets, print_statu
 from sim.cli.stack.welcome import welcome
 from sim.cli.terminal.spinner import spinner
 from sim.documented.containers.probed_rows import probed_rows
-from sim.engine.connection import connect
-from sim.engine.local_socket import ContainerLister, connect_for_listing
+from sim.engine.local_socket import ContainerLister, connect_for_listing, full_client
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN
 from sim.stacks.inventory import has_stopped_balancer, meant_cluster, meant_manifests, resolve_stack_id
 from sim.stacks.saved import active_faults, cluster_state, state
@@ -46,7 +45,7 @@ def _status_of_containers(named: str | None, *, as_json: bool, secrets: bool) ->
         all_ids = () if named or as_json or secrets else state.remembered()
         stacks = [state.load(stack_id) for stack_id in all_ids or (resolve_stack_id(named),)]
         for stack in stacks:
-            _heal_orphaned_faults(stack.id)
+            _heal_orphaned_faults(client, stack.id)
         probed = [] if secrets else [(stack, probed_rows(client, stack)) for stack in stacks]
         stopped_ids = {stack.id for stack, rows in probed if _needs_resume(client, stack, rows)}
     if secrets:
@@ -72,11 +71,11 @@ def _status_of_containers(named: str | None, *, as_json: bool, secrets: bool) ->
     return exit_code
 
 
-def _heal_orphaned_faults(stack_id: str) -> None:
+def _heal_orphaned_faults(client: ContainerLister, stack_id: str) -> None:
     if active_faults.load(stack_id):
         from sim.documented.containers.stack import heal_if_unowned  # noqa: PLC0415 - slow to load, and rarely needed
 
-        heal_if_unowned(connect(), stack_id)
+        heal_if_unowned(full_client(client), stack_id)
 
 
 def _status_of_manifests(stack_id: str, *, as_json: bool, secrets: bool) -> int:
@@ -98,7 +97,7 @@ def _needs_resume(client: ContainerLister, stack: StackState, rows: tuple[Server
         return state.resume_marker(stack.id).exists() or has_stopped_balancer(client, stack.id)
     from sim.documented.containers.outage import find_outage  # noqa: PLC0415 - slow to load
 
-    outage = find_outage(connect(), stack)
+    outage = find_outage(full_client(client), stack)
     return bool(outage) and not outage.removed
 
 

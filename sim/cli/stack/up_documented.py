@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
-import docker
 from click.core import ParameterSource
 
 from sim.cli import options
@@ -35,6 +35,9 @@ from sim.topology.model import EnvironmentName
 from sim.topology.names import chosen_environment
 from sim.topology.plan.model import LOOPBACK, Plan
 from sim.topology.plan.resolver import by_deployment, server_called
+
+if TYPE_CHECKING:
+    import docker
 
 _READY_AGAIN_S = 10.0
 _NOT_CONFIGURATION = frozenset({"on", "name", "keep_on_failure", "as_json", "paths", "yes"})

@@ -1,6 +1,6 @@
 """The state of every server of a saved stack, for ``sim status``.
 
-The rows are those of :meth:`sim.documented.containers.stack.DocumentedStack.rows`, from the same probes. That class
+The rows are those of :meth:`sim.stacks.live_stack.LiveStack.rows`, from the same probes. But opening a stack
 also imports all that creates, resets and removes pods, which takes longer than probing them.
 """
 
@@ -14,8 +14,8 @@ from sim.documented.servers.kind import ExecReadiness
 from sim.documented.servers.kinds import KINDS
 from sim.documented.servers.readiness import ready_probe
 from sim.engine import labels
-from sim.engine.connection import connect, engine_message, no_answer
-from sim.engine.local_socket import ContainerLister
+from sim.engine.connection import engine_message, no_answer
+from sim.engine.local_socket import ContainerLister, full_client
 from sim.errors import Unreachable
 from sim.servers.endpoint import Endpoint, Exec, Probe
 from sim.stacks.inventory import published_ports, server_states
@@ -37,7 +37,7 @@ def probed_rows(client: ContainerLister, saved: StackState) -> tuple[ServerRow, 
     except OSError as error:
         raise no_answer(error) from error
     ready_s = {span.server: span.ready_s for span in saved.spans}
-    execute = _executor(saved.id) if any(map(_is_probed_by_command, servers)) else None
+    execute = _executor(client, saved.id) if any(map(_is_probed_by_command, servers)) else None
 
     with ThreadPoolExecutor(PROBED_AT_ONCE) as pool:
         rows = {}
@@ -73,11 +73,11 @@ def _endpoints(server: ServerSpec, ports: Mapping[str, Mapping[int, int]]) -> Ma
     return {number: Endpoint(LOOPBACK, port) for number, port in ports[server.pod].items()}
 
 
-def _executor(stack_id: str) -> Exec:
+def _executor(lister: ContainerLister, stack_id: str) -> Exec:
     """Returns a function that runs a command in a server's container."""
     from docker.errors import DockerException  # noqa: PLC0415 - slow to load, and only such probes need it
 
-    client = connect()
+    client = full_client(lister)
 
     def execute(server: str, argv: Sequence[str], environment: Mapping[str, str]) -> tuple[int, str]:
         try:
