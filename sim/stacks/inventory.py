@@ -18,7 +18,7 @@ from sim.support.settings.project import default_stack
 from sim.topology.plan.model import Plan
 
 if TYPE_CHECKING:
-    from sim.engine.local_socket import ContainerLister
+    import docker
 
 
 def meant_cluster(stack: str | None) -> str | None:
@@ -68,7 +68,7 @@ def resolve_stack_id(stack: str | None) -> str:
     return known[0]
 
 
-def server_states(client: ContainerLister, stack_id: str, plan: Plan) -> dict[str, str]:
+def server_states(client: docker.DockerClient, stack_id: str, plan: Plan) -> dict[str, str]:
     """Server → state of its main container (running, exited, paused, …, missing). Raises RigError without an answer."""
     try:
         found = client.api.containers(all=True, filters=_with_role(stack_id, labels.ROLE_SERVER))
@@ -78,7 +78,7 @@ def server_states(client: ContainerLister, stack_id: str, plan: Plan) -> dict[st
     return {server.name: seen.get(server.name, "missing") for server in plan.servers}
 
 
-def published_ports(client: ContainerLister, stack_id: str) -> dict[str, dict[int, int]]:
+def published_ports(client: docker.DockerClient, stack_id: str) -> dict[str, dict[int, int]]:
     """Running pod → container port → port on loopback. Raises OSError when the engine does not answer."""
     return {
         pause["Labels"][labels.SERVER]: {p["PrivatePort"]: p["PublicPort"] for p in pause["Ports"] if "PublicPort" in p}
@@ -86,28 +86,28 @@ def published_ports(client: ContainerLister, stack_id: str) -> dict[str, dict[in
     }
 
 
-def has_stopped_pods(client: ContainerLister, stack_id: str) -> bool:
+def has_stopped_pods(client: docker.DockerClient, stack_id: str) -> bool:
     """Whether a pause container has exited, as after a reboot; no fault does that."""
     return _has_exited(client, stack_id, labels.ROLE_PAUSE)
 
 
-def has_stopped_balancer(client: ContainerLister, stack_id: str) -> bool:
+def has_stopped_balancer(client: docker.DockerClient, stack_id: str) -> bool:
     """Whether the stack has a load balancer for RabbitMQ that has exited."""
     return _has_exited(client, stack_id, labels.ROLE_BALANCER)
 
 
-def is_stopped(client: ContainerLister, stack_id: str) -> bool:
+def is_stopped(client: docker.DockerClient, stack_id: str) -> bool:
     """Whether the stack has to be resumed before its servers can be started, or its faults healed."""
     return state.resume_marker(stack_id).exists() or has_stopped_pods(client, stack_id)
 
 
-def refuse_stopped(client: ContainerLister, stack_id: str) -> None:
+def refuse_stopped(client: docker.DockerClient, stack_id: str) -> None:
     """Raises RigError for a stack with stopped pods."""
     if has_stopped_pods(client, stack_id):
         raise RigError(f"Stack {stack_id} is stopped.", next_step=f"sim up --stack {stack_id}, which resumes it")
 
 
-def _has_exited(client: ContainerLister, stack_id: str, role: str) -> bool:
+def _has_exited(client: docker.DockerClient, stack_id: str, role: str) -> bool:
     try:
         return bool(client.api.containers(all=True, filters={**_with_role(stack_id, role), "status": ["exited"]}))
     except OSError as error:

@@ -131,7 +131,7 @@ def _result_of(folder: Path, run: str, judge: str) -> dict[str, str]:
     [
         ("context.servers.cahce()", _PASSES, "mine.py:9: AttributeError"),
         ("context.servers.cahce()", "return failed('it did not end')", "mine.py:9: AttributeError"),
-        ("context.servers.sql('none')", _PASSES, r"mine.py:9, in its call of sql\(\): KeyError"),
+        ("context.plan.server('none')", _PASSES, r"mine.py:9, in its call of server\(\): KeyError"),
         ("context.record('a', '', 'OK')", _PASSES, "mine.py:9, in its call of record"),
         ("json.loads('')", _PASSES, "mine.py:9: JSONDecodeError"),
         ("sys.exit(0)", _PASSES, "mine.py:9: SystemExit"),

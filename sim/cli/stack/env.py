@@ -81,12 +81,12 @@ def _of_manifests(stack_id: str, name: str | None) -> Mapping[str, str]:
 
 def _of_documented(stack: str | None, name: str | None) -> Mapping[str, str]:
     from sim.documented.servers.planning.connections import server_variables, service_variables, stack_variables  # noqa: PLC0415 - not for --help
-    from sim.engine.local_socket import connect_for_listing  # noqa: PLC0415
+    from sim.engine.connection import connect  # noqa: PLC0415
     from sim.stacks.inventory import published_ports, resolve_stack_id  # noqa: PLC0415
     from sim.stacks.saved import state  # noqa: PLC0415
     from sim.topology.plan.resolver import server_called  # noqa: PLC0415
 
-    client = connect_for_listing()
+    client = connect()
     saved = state.load(resolve_stack_id(stack))
     try:
         ports = published_ports(client, saved.id)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from typing import TYPE_CHECKING
 
 import click
 
@@ -11,12 +12,15 @@ from sim.cli.stack.status_view import fault_warnings, print_secrets, print_statu
 from sim.cli.stack.welcome import welcome
 from sim.cli.terminal.spinner import spinner
 from sim.documented.containers.probed_rows import probed_rows
-from sim.engine.local_socket import ContainerLister, connect_for_listing, full_client
+from sim.engine.connection import connect
 from sim.errors import EXIT_PASS, EXIT_UNKNOWN
 from sim.stacks.inventory import has_stopped_balancer, meant_cluster, meant_manifests, resolve_stack_id
 from sim.stacks.saved import active_faults, cluster_state, state
 from sim.stacks.saved.state import StackState
 from sim.stacks.server_rows import ServerRow
+
+if TYPE_CHECKING:
+    import docker
 
 
 @click.command()
@@ -41,7 +45,7 @@ def status(context: click.Context, *, stack: str | None, as_json: bool, secrets:
 def _status_of_containers(named: str | None, *, as_json: bool, secrets: bool) -> int:
     """Prints the named stack of the documented platform, or all of them. Returns the exit code."""
     with spinner("probing the servers"):
-        client = connect_for_listing()
+        client = connect()
         all_ids = () if named or as_json or secrets else state.remembered()
         stacks = [state.load(stack_id) for stack_id in all_ids or (resolve_stack_id(named),)]
         for stack in stacks:
@@ -71,11 +75,11 @@ def _status_of_containers(named: str | None, *, as_json: bool, secrets: bool) ->
     return exit_code
 
 
-def _heal_orphaned_faults(client: ContainerLister, stack_id: str) -> None:
+def _heal_orphaned_faults(client: docker.DockerClient, stack_id: str) -> None:
     if active_faults.load(stack_id):
         from sim.documented.containers.stack import heal_if_unowned  # noqa: PLC0415 - slow to load, and rarely needed
 
-        heal_if_unowned(full_client(client), stack_id)
+        heal_if_unowned(client, stack_id)
 
 
 def _status_of_manifests(stack_id: str, *, as_json: bool, secrets: bool) -> int:
@@ -89,7 +93,7 @@ def _status_of_manifests(stack_id: str, *, as_json: bool, secrets: bool) -> int:
     return EXIT_PASS
 
 
-def _needs_resume(client: ContainerLister, stack: StackState, rows: tuple[ServerRow, ...]) -> bool:
+def _needs_resume(client: docker.DockerClient, stack: StackState, rows: tuple[ServerRow, ...]) -> bool:
     """Whether the stack is kept, and has stopped in a way that ``sim up`` can resume."""
     if not (stack.kept and stack.ready) or state.owner_alive(stack.id):
         return False
@@ -97,7 +101,7 @@ def _needs_resume(client: ContainerLister, stack: StackState, rows: tuple[Server
         return state.resume_marker(stack.id).exists() or has_stopped_balancer(client, stack.id)
     from sim.documented.containers.outage import find_outage  # noqa: PLC0415 - slow to load
 
-    outage = find_outage(full_client(client), stack)
+    outage = find_outage(client, stack)
     return bool(outage) and not outage.removed
 
 

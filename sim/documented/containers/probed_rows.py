@@ -10,12 +10,14 @@ from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
+import docker
+from docker.errors import DockerException
+
 from sim.documented.servers.kind import ExecReadiness
 from sim.documented.servers.kinds import KINDS
 from sim.documented.servers.readiness import ready_probe
 from sim.engine import labels
 from sim.engine.connection import engine_message, no_answer
-from sim.engine.local_socket import ContainerLister, full_client
 from sim.errors import Unreachable
 from sim.servers.endpoint import Endpoint, Exec, Probe
 from sim.stacks.inventory import published_ports, server_states
@@ -25,7 +27,7 @@ from sim.stacks.server_rows import ServerRow
 from sim.topology.plan.model import LOOPBACK, ServerSpec
 
 
-def probed_rows(client: ContainerLister, saved: StackState) -> tuple[ServerRow, ...]:
+def probed_rows(client: docker.DockerClient, saved: StackState) -> tuple[ServerRow, ...]:
     """Probes all servers at once, and returns their rows in the plan's order.
 
     Raises RigError when the engine does not answer.
@@ -37,7 +39,7 @@ def probed_rows(client: ContainerLister, saved: StackState) -> tuple[ServerRow, 
     except OSError as error:
         raise no_answer(error) from error
     ready_s = {span.server: span.ready_s for span in saved.spans}
-    execute = _executor(client, saved.id) if any(map(_is_probed_by_command, servers)) else None
+    execute = partial(_execute, client, saved.id)
 
     with ThreadPoolExecutor(PROBED_AT_ONCE) as pool:
         rows = {}
@@ -62,7 +64,7 @@ def _probe(
     server: ServerSpec,
     endpoints: Callable[[], Mapping[int, Endpoint]],
     secrets: Mapping[str, str],
-    execute: Exec | None,
+    execute: Exec,
 ) -> Probe:
     return ready_probe(server, lambda port: endpoints()[server.port(port).number], secrets, execute)
 
@@ -73,18 +75,12 @@ def _endpoints(server: ServerSpec, ports: Mapping[str, Mapping[int, int]]) -> Ma
     return {number: Endpoint(LOOPBACK, port) for number, port in ports[server.pod].items()}
 
 
-def _executor(lister: ContainerLister, stack_id: str) -> Exec:
-    """Returns a function that runs a command in a server's container."""
-    from docker.errors import DockerException  # noqa: PLC0415 - slow to load, and only such probes need it
-
-    client = full_client(lister)
-
-    def execute(server: str, argv: Sequence[str], environment: Mapping[str, str]) -> tuple[int, str]:
-        try:
-            container = client.containers.get(labels.container_name(stack_id, server))
-            result = container.exec_run(list(argv), environment=dict(environment))
-        except (DockerException, OSError) as error:
-            raise Unreachable(f"{server} cannot run a command now.", evidence=engine_message(error)) from error
-        return int(result.exit_code), result.output.decode(errors="replace")
-
-    return execute
+def _execute(
+    client: docker.DockerClient, stack_id: str, server: str, argv: Sequence[str], environment: Mapping[str, str]
+) -> tuple[int, str]:
+    try:
+        container = client.containers.get(labels.container_name(stack_id, server))
+        result = container.exec_run(list(argv), environment=dict(environment))
+    except (DockerException, OSError) as error:
+        raise Unreachable(f"{server} cannot run a command now.", evidence=engine_message(error)) from error
+    return int(result.exit_code), result.output.decode(errors="replace")

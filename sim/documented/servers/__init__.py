@@ -3,11 +3,13 @@
 Another server of a known kind is only an entry in the topology. A new kind is a folder and a row in ``kinds.py``;
 ``tests/unit/samples/static_web`` is a small example. The classes explain every field.
 
-- ``kind.py`` exports a ``Kind``, and imports no driver: how the topology's entry becomes pods (``plan.py``), its image,
-  memory and readiness path, what ``sim env`` and ``sim shell`` give, and further network policies.
-- ``connect.py`` exports ``LIVE``: the client, and where the kind has such, a readiness probe by its own protocol,
-  setup, permission tests, rotation, and the settings and data that a reset restores. Data that a reset records takes a
-  field in ``RecordedContents``.
+- ``kind.py`` exports a ``Kind``: its image, memory and readiness path, and what ``sim env`` and ``sim shell`` give.
+  ``sim status`` imports every one, so it imports neither a driver nor ``plan.py``.
+- ``plan.py`` exports ``PLANNERS``, which turn the topology's entry into pods. With ``adds_policies``, ``policies.py``
+  exports ``added_policies``.
+- ``readiness.py`` exports ``PROBE``, if the kind has a probe by its own protocol and is not ``probed_like`` another.
+- ``connect.py`` exports ``LIVE``: the client, and where the kind has such, setup, permission tests, rotation, and the
+  settings and data that a reset restores. Data that a reset records takes a field in ``RecordedContents``.
 - ``tests/memory/servers/KIND/fake.py`` exports ``MODEL``: the server in memory, and its metrics page.
 - Its image is an entry in ``sim/engine/images/lock.yaml``, with a recipe if it can be built from packages.
 

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-import os
 import threading
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+import msgspec
+
 from sim.errors import RigError, SimError
 from sim.stacks.saved import state
-from sim.stacks.saved.json_format import JsonFormat
 from sim.stacks.undo import ActiveFault, UndoControl, UndoStep, apply_all
+from sim.support.whole_files import replace_file
 
 DEV = "dev"
 """The fault that stands for a service which ``sim dev`` has replaced."""
@@ -41,17 +42,14 @@ class _StoredFault:
         return ActiveFault(self.fault, self.targets, self.remedies, self.began_at, self.by_hand, self.options)
 
 
-_FAULTS = JsonFormat(tuple[_StoredFault, ...])
-
-
 def load(stack_id: str, root: Path | None = None) -> tuple[ActiveFault, ...]:
     """The active faults, oldest first. Raises RigError when the file cannot be read."""
     path = state.folder(stack_id, root) / _FILE
     try:
-        stored = _FAULTS.decode(path.read_bytes().replace(*_MOVED_SINCE_0_7))
+        stored = msgspec.json.decode(path.read_bytes().replace(*_MOVED_SINCE_0_7), type=list[_StoredFault])
     except FileNotFoundError:
         return ()
-    except (ValueError, OSError) as error:
+    except (msgspec.DecodeError, ValueError, RecursionError, OSError) as error:
         raise RigError(
             f"The active faults of stack {stack_id} cannot be read.",
             evidence=str(error)[:300],
@@ -84,11 +82,7 @@ def _write(stack_id: str, faults: Sequence[ActiveFault]) -> None:
         (place / _FILE).unlink(missing_ok=True)
         return
     place.mkdir(parents=True, exist_ok=True, mode=0o700)
-    draft = place / f"{_FILE}.new"
-    descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-    with os.fdopen(descriptor, "wb") as file:
-        file.write(_FAULTS.encode(tuple(map(_StoredFault.of, faults))))
-    draft.replace(place / _FILE)
+    replace_file(place / _FILE, msgspec.json.encode([_StoredFault.of(fault) for fault in faults]), 0o600)
 
 
 def heal(

@@ -6,7 +6,6 @@ A cluster has a stack's id, folder, lock and labels. Instead of ``stack.json`` i
 
 from __future__ import annotations
 
-import fcntl
 import os
 import signal
 from contextlib import suppress
@@ -16,6 +15,7 @@ from typing import TextIO
 from sim.clock import SystemClock
 from sim.errors import BadInput
 from sim.stacks.saved import state
+from sim.support.locks import try_lock_file
 from sim.support.waiting import poll
 
 APPLIED_FILE = "applied.json"
@@ -82,7 +82,7 @@ def lock_as_agent(cluster_id: str) -> TextIO | None:
     """The agent's lock file with this process's id in it, locked until it is closed; None when another agent runs."""
     file = (state.folder(cluster_id) / _AGENT_LOCK).open("a")
     # agent_pid() also takes the lock for a moment.
-    if not poll(lambda: _took(file, fcntl.LOCK_EX), SystemClock(), deadline_s=_LOCK_DEADLINE_S, poll_s=_POLL_S):
+    if not poll(lambda: try_lock_file(file), SystemClock(), deadline_s=_LOCK_DEADLINE_S, poll_s=_POLL_S):
         file.close()
         return None
     file.truncate(0)
@@ -94,7 +94,7 @@ def lock_as_agent(cluster_id: str) -> TextIO | None:
 def agent_pid(cluster_id: str) -> int | None:
     """None when no agent runs. The lock decides: the id of a dead agent may belong to another process by now."""
     with suppress(OSError, ValueError), (state.folder(cluster_id) / _AGENT_LOCK).open() as file:
-        return None if _took(file, fcntl.LOCK_SH) else int(file.read())
+        return None if try_lock_file(file, shared=True) else int(file.read())
     return None
 
 
@@ -105,11 +105,3 @@ def stop_agent(cluster_id: str) -> None:
         with suppress(ProcessLookupError):
             os.kill(pid, signal.SIGKILL)
         poll(lambda: agent_pid(cluster_id) != pid, SystemClock(), deadline_s=_STOP_DEADLINE_S, poll_s=_POLL_S)
-
-
-def _took(file: TextIO, kind: int) -> bool:
-    try:
-        fcntl.flock(file, kind | fcntl.LOCK_NB)
-    except BlockingIOError:
-        return False
-    return True

@@ -8,7 +8,6 @@ The folder is readable only by its owner: RabbitMQ definitions and database rows
 from __future__ import annotations
 
 import json
-import os
 from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
@@ -16,6 +15,7 @@ from pydantic import TypeAdapter, ValidationError
 from sim.errors import RigError
 from sim.servers.data_parts import RecordedContents
 from sim.stacks.saved import checkpoints, cluster_state, restarts, state
+from sim.support.whole_files import replace_file
 
 BEFORE_TESTS = "before-tests"
 """The baseline in which release 0.6 has a developer's own data, if its test run has not given that back."""
@@ -24,12 +24,7 @@ _FRESH = TypeAdapter(RecordedContents)
 
 def save(stack_id: str, fresh: RecordedContents, baseline: str = "") -> None:
     """Write atomically; readable only by the owner."""
-    path = _file(stack_id, baseline)
-    draft = path.with_suffix(".new")
-    descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-    with os.fdopen(descriptor, "wb") as file:
-        file.write(_FRESH.dump_json(fresh))
-    draft.replace(path)
+    replace_file(_file(stack_id, baseline), _FRESH.dump_json(fresh), 0o600)
 
 
 def load(stack_id: str, baseline: str = "") -> RecordedContents:

@@ -6,8 +6,6 @@ it lives. A stack whose lock is free and that was not kept on purpose is an orph
 
 from __future__ import annotations
 
-import fcntl
-import os
 import shutil
 import socket
 from collections.abc import Iterator, Mapping
@@ -16,14 +14,17 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TextIO
 
+import msgspec
+
 from sim.clock import SystemClock
 from sim.engine import labels
 from sim.errors import BadInput, RigError
 from sim.servers.traefik.certificate import authority_of
-from sim.stacks.saved.json_format import JsonFormat
+from sim.support.locks import try_lock, try_lock_file
 from sim.support.redaction import GATE
 from sim.support.state_folder import state_root
 from sim.support.waiting import poll
+from sim.support.whole_files import replace_file
 from sim.topology.plan.model import Plan
 
 
@@ -59,7 +60,6 @@ class StackState:
         GATE.learn(self.secrets.values())
 
 
-_STATE = JsonFormat(StackState)
 _OWNER_TIMEOUT_S = 0.5
 # owner_alive() also takes the lock: for a moment, or for seconds on a busy machine. That does not make it an owner.
 _LOCK_TIMEOUT_S = 30.0
@@ -84,11 +84,7 @@ def save(state: StackState) -> None:
     """Write atomically; readable only by the owner."""
     place = folder(state.id)
     place.mkdir(parents=True, exist_ok=True, mode=0o700)
-    draft = place / "stack.json.new"
-    descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-    with os.fdopen(descriptor, "wb") as file:
-        file.write(_STATE.encode(state))
-    draft.replace(place / "stack.json")
+    replace_file(place / "stack.json", msgspec.json.encode(state), 0o600)
 
 
 def authority_file(stack_id: str) -> Path:
@@ -117,28 +113,15 @@ def load(stack_id: str, root: Path | None = None) -> StackState:
     """Raises BadInput when there is no such stack, RigError when its file cannot be read."""
     path = folder(stack_id, root) / "stack.json"
     try:
-        return _STATE.decode(path.read_bytes())
+        return msgspec.json.decode(path.read_bytes(), type=StackState)
     except FileNotFoundError:
         raise BadInput(f"There is no saved state of a stack {stack_id!r}.", next_step="sim status") from None
-    except (ValueError, OSError) as error:
+    except (msgspec.DecodeError, ValueError, RecursionError, OSError) as error:
         raise RigError(
             f"The saved state of stack {stack_id} cannot be read.",
-            evidence=_without_input(error)[:300],
+            evidence=str(error)[:300],
             next_step=f"correct {path}; or sim down --stack {stack_id}, which deletes its data",
         ) from error
-
-
-def _without_input(error: ValueError | OSError) -> str:
-    """Describes the error without the text that pydantic quotes, because the gate does not know that file's secrets."""
-    from pydantic import ValidationError  # noqa: PLC0415 - slow to load, and only for a damaged file
-
-    if not isinstance(error, ValidationError):
-        return str(error)
-    problems = []
-    for problem in error.errors():
-        field = ".".join(map(str, problem["loc"]))
-        problems.append(f"{field}: {problem['msg']}" if field else problem["msg"])
-    return "; ".join(problems)
 
 
 def remembered() -> tuple[str, ...]:
@@ -190,20 +173,7 @@ def ownership(stack_id: str) -> Iterator[None]:
 
 def _locked(stack_id: str) -> TextIO | None:
     """The stack's lock file, locked; None when another process holds the lock or has just removed the stack."""
-    place = folder(stack_id)
-    place.mkdir(parents=True, exist_ok=True, mode=0o700)
-    try:
-        file = (place / "lock").open("w")
-    except FileNotFoundError:
-        return None
-    try:
-        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        if os.path.samestat(os.fstat(file.fileno()), (place / "lock").stat()):
-            return file
-    except OSError:
-        pass
-    file.close()
-    return None
+    return try_lock(folder(stack_id) / "lock")
 
 
 def owner_alive(stack_id: str, root: Path | None = None) -> bool:
@@ -211,9 +181,8 @@ def owner_alive(stack_id: str, root: Path | None = None) -> bool:
     try:
         with (folder(stack_id, root) / "lock").open("r+") as file:
             # A shared lock, so that two processes that only check do not mistake each other for the owner.
-            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+            return not try_lock_file(file, shared=True)
     except FileNotFoundError:
         return False
     except OSError:
         return True
-    return False
