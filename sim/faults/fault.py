@@ -102,7 +102,7 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
         self._context = context
         self._name = name
         self._target = target
-        self._injection, self.fix_it = halves
+        self._injection, self._healing = halves
         self._fault = ActiveFault(
             fault=name,
             targets=tuple(target.split(",")),
@@ -141,7 +141,7 @@ class ActiveFaultHandle(AbstractContextManager[bool]):
     def _heal(self) -> None:
         """Heals the fault, and forgets its undo steps. Raises RigError, and keeps them, if it has not recovered."""
         began_s = self._context.clock.now_s()
-        healed = self._run_step(self.fix_it, HEAL)
+        healed = self._run_step(self._healing, HEAL)
         if not healed.seen:
             waited_s = self._context.clock.now_s() - began_s
             raise RigError(
@@ -177,12 +177,12 @@ def fault_handle(  # noqa: PLR0917 - each argument is one part of a fault: conte
     context: ScenarioContext,
     name: str,
     target: str,
-    break_it: FaultStep,
-    fix_it: FaultStep,
+    injection: FaultStep,
+    healing: FaultStep,
     undo_steps: Sequence[UndoStep] = (),
 ) -> ActiveFaultHandle:
     """The handle of one fault. ``target`` is a server name, or several separated by commas."""
-    return ActiveFaultHandle(context, name, target, (break_it, fix_it), undo_steps)
+    return ActiveFaultHandle(context, name, target, (injection, healing), undo_steps)
 
 
 def heal_by(
