@@ -47,6 +47,7 @@ def _compares_a_time(condition: ast.expr) -> bool:
 
 def test_every_check_of_a_time_applies_the_rule() -> None:
     files = [*_ROOT.glob("scenarios/*/checks/*.py"), *_ROOT.glob("sim/checks/*.py")]
+    files += _ROOT.glob("sim/documented/checks/*.py")
     files += _ROOT.glob("sim/verify/checks/*.py")
     for folder in ("starts", "isolated", "survives"):
         files += (_ROOT / "sim/verify/checks" / folder).rglob("*.py")

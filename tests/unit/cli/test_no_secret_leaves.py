@@ -198,22 +198,23 @@ _WRITE_NO_REPORT = {
     "cli/manifests/snapshot.py": "the manifests of a snapshot, to deploy them",
     "cli/performance/load.py": "percentiles",
     "report/folders.py": "the name of the latest run",
-    "report/merged.py": "a copy of the topology",
-    "report/run/histograms.py": "percentiles",
-    "run/execution.py": "a copy of the topology",
+    "documented/report/merged.py": "a copy of the topology",
+    "documented/report/histograms.py": "percentiles",
+    "documented/run/execution.py": "a copy of the topology",
     "verify/deployment/reuse.py": "the private state of a kept cluster",
     "verify/fixes/fix.py": "a patch, which must apply and so leaves lines with secrets out",
     "verify/fixes/tree.py": "a temporary copy of the manifests",
     "verify/observers/storage/sqlite_copies.py": "a temporary copy of a database",
-    "verify/saved/folder.py": "a copy of the topology",
-    "verify/sources.py": "temporary manifests",
+    "verify/saved/writing.py": "a copy of the topology",
+    "verify/scratch.py": "temporary manifests",
 }
 
 
 def test_a_new_report_cannot_be_written_past_the_gate() -> None:
     """Use ``write_gated``, or say here why the file is no report."""
     writing = set()
-    for package in ("cli", "report", "run", "verify"):
+    for package in ("cli", "report", "documented/report", "documented/run", "verify"):
+        assert (_SOURCE / package).is_dir()
         for file in (_SOURCE / package).rglob("*.py"):
             source = file.read_text(encoding="utf-8")
             nodes = ast.walk(ast.parse(source)) if ".write_" in source else ()

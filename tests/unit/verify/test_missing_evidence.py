@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
-from sim.record import HISTORY_FILE
 
 from sim.cli.runs.judge import judge
+from sim.support.stored_files import HISTORY_FILE
 from sim.verify.events import operations as ops
 from tests.recordings.archive import RECORDINGS, SUFFIX, read_archive
 from tests.unit.samples.repositories import IN_GIT, app, application, verified, write

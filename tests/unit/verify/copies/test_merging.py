@@ -41,6 +41,7 @@ class _Run:
             0, ops.SURVIVES, "rig", ops.PLANNED, "", Outcome.OK, {"drills": drills, "of_this_shard": own}
         )
         history = [seen for seen in self.evidence.history if seen.scenario in own or not is_a_drill(seen.scenario)]
+        history = [seen for seen in history if seen.op != ops.PLANNED]
         shards = Shards(
             numbers=(number,), count=2, steps=tuple(run.step for run in self.saved.steps), digests={"images": "a"}
         )
