@@ -43,12 +43,12 @@ from sim.result import Step
 from sim.stacks.saved import active_faults, checkpoints, cluster_state, freshness
 from sim.stacks.saved.checkpoints import FIRST_START
 from sim.support.generated import GENERATED_VALUES
+from sim.support.log_excerpts import error_lines
 from sim.support.object_id import ObjectId
 from sim.support.redaction import GATE
 from sim.support.wording import Say
 from sim.topology.plan.resolver import server_called
 from sim.verdict import Status
-from sim.verify.checks.log_excerpts import error_lines
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.rollout import has_old_pods
 from sim.verify.cluster.view import controller_of, owner_of

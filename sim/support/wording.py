@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import string
 from collections.abc import Callable, Iterable, Sequence
 
 _LISTED_NAMES = 4
@@ -36,3 +37,7 @@ def _first_of(names: Sequence[str], most: int) -> str:
 
 
 Say = Callable[[str], None]
+
+
+def as_letters(digest: bytes) -> str:
+    return "".join(string.ascii_lowercase[byte % 26] for byte in digest[:6])

@@ -11,10 +11,10 @@ from dataclasses import fields
 from http.client import HTTPConnection
 
 from sim.cluster.drilled import DrilledCluster
-from sim.cluster.probing.http_sender import HttpRequest, HttpResponse
 from sim.cluster.probing.in_pod.relay import connection_to, exchange
 from sim.cluster.probing.relay import Relay
 from sim.servers.endpoint import Endpoint
+from sim.support.http_messages import HttpRequest, HttpResponse
 
 _PUBLISH_TIMEOUT_S = 60.0
 _MAX_IDLE_S = 0.5

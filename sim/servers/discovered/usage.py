@@ -103,3 +103,14 @@ class Backlog:
 
     def location(self, role: LocationRole = LocationRole.QUEUED) -> Location:
         return Location(self.kind, self.queue, role)
+
+
+@dataclass(frozen=True, order=True)
+class DataPlace:
+    """A location in a workload's server or files."""
+
+    workload: str
+    location: Location
+
+    def __str__(self) -> str:
+        return f"{self.location} of {self.workload.rpartition('/')[2].rpartition(' ')[2]}"

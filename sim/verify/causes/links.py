@@ -8,8 +8,8 @@ from dataclasses import dataclass
 
 from sim.facts import Facts, Problem
 from sim.result import Result
+from sim.support.log_excerpts import NETWORK_ERROR
 from sim.verify.causes.edits import name_of, namespace_of, namespaced_name
-from sim.verify.checks.log_excerpts import NETWORK_ERROR
 from sim.verify.checks.rule_names import CLIENT_ERRORS
 from sim.verify.events.drill_names import DRAINED, PARTITION, ROLLOUT
 

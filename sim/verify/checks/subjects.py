@@ -13,10 +13,10 @@ from sim.manifests.policies.kinds import decides_elsewhere
 from sim.not_checked import NotChecked
 from sim.result import NOWHERE, Details, Origin, Place
 from sim.servers.discovered.container import Container
+from sim.support.log_excerpts import significant_lines
 from sim.support.object_id import ObjectId
 from sim.support.wording import listed
 from sim.verdict import Fidelity
-from sim.verify.checks.log_excerpts import significant_lines
 from sim.verify.checks.outcome import FOR_A_STAND_IN
 from sim.verify.events.common import NotReady
 from sim.verify.events.drills import DrillSubject

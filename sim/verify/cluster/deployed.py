@@ -23,13 +23,13 @@ from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.discover.workload_names import shortest_name
 from sim.report.printable import printable
 from sim.support.contention import Contention, Meter, NoMeter
+from sim.support.log_excerpts import NETWORK_ERROR, error_lines, significant_lines
 from sim.support.object_id import ObjectId
 from sim.support.redaction import without_generated_passwords
 from sim.support.waiting_text import waiting_text
 from sim.verdict import Fidelity, furthest
 from sim.verify.checks.doubts.failure import NOT_PULLED
 from sim.verify.checks.doubts.on_foreign_nodes import doubt_about_api_server, doubt_about_scheduling
-from sim.verify.checks.log_excerpts import NETWORK_ERROR, error_lines, significant_lines
 from sim.verify.cluster.existing_workloads import has_unread_secrets
 from sim.verify.cluster.mesh import mesh_of
 from sim.verify.cluster.not_ready import UNSCHEDULABLE, NotReadyCause, cause_of

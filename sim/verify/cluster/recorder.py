@@ -7,8 +7,8 @@ from typing import Any
 
 from sim.clock import Clock
 from sim.history import TIME_DECIMALS, History, Observation, Outcome
+from sim.support.log_excerpts import shortened
 from sim.support.redaction import GATE
-from sim.verify.checks.log_excerpts import shortened
 from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.event import COPY, DRILL_GROUP, FREE_TEXT, Event, TrackId
 from sim.verify.events.start import LeftOut

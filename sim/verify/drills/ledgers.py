@@ -18,13 +18,14 @@ from sim.manifests.discover.model import Server
 from sim.stacks.effects import Effect
 from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
+from sim.support.wording import as_letters
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.server_access import backends_of
 from sim.verify.drills.table import chosen_drills
 from sim.verify.events.servers import Primary
 from sim.verify.observers.servers.ledgers import open_ledger, take_inventory, try_ledger, why_not_written
-from sim.verify.observers.servers.own_names import as_letters, own_suffix
+from sim.verify.observers.servers.own_names import own_suffix
 from sim.verify.observers.servers.queues import imitate_queues
 from sim.verify.observers.servers.replicated_servers import FailoverObserver
 from sim.verify.observers.servers.server_settings import record_settings

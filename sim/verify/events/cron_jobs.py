@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from sim.servers.discovered.usage import DataPlace
 from sim.verify.events import operations as ops
 from sim.verify.events.event import Event
-from sim.verify.events.journeys import DataPlace
 from sim.verify.events.start import Start
 
 

@@ -6,21 +6,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
-from sim.servers.discovered.usage import Location
+from sim.servers.discovered.usage import DataPlace
 from sim.verify.events import operations as ops
 from sim.verify.events.event import Event, Record
 from sim.verify.events.servers import Write
-
-
-@dataclass(frozen=True, order=True)
-class DataPlace(Record):
-    """A location in a workload's server or files."""
-
-    workload: str
-    location: Location
-
-    def __str__(self) -> str:
-        return f"{self.location} of {self.workload.rpartition('/')[2].rpartition(' ')[2]}"
 
 
 @dataclass(frozen=True, kw_only=True)

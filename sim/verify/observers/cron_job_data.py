@@ -10,16 +10,15 @@ from typing import TypeVar
 
 from sim.errors import RigError, SimError
 from sim.history import History, Outcome
+from sim.load.journeys.site import Counts
 from sim.manifests.discover.model import Server, Workload
-from sim.servers.discovered.usage import LocationRole
+from sim.servers.discovered.usage import DataPlace, LocationRole
 from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.deployment.placement import named_pvcs
 from sim.verify.events.cron_jobs import ContentsCompared, WritesReadBack
-from sim.verify.events.journeys import DataPlace
 from sim.verify.observers.journeys.observer import Journeys, WorkingJourney
-from sim.verify.observers.journeys.site import Counts
 from sim.verify.observers.servers.ledgers import open_ledger
 from sim.verify.observers.servers.server_data import contents_of
 from sim.verify.observers.sessions import servers_to_ask

@@ -8,8 +8,8 @@ from dataclasses import dataclass, replace
 from sim.history import Outcome
 from sim.result import Step
 from sim.support.contention import Contention
+from sim.support.log_excerpts import has_lost_a_connection
 from sim.support.waiting import poll
-from sim.verify.checks.log_excerpts import has_lost_a_connection
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.symptoms.owners import Owner, Owners

@@ -17,7 +17,7 @@ from sim.manifests.discover.model import Server, Workload
 from sim.report.printable import printable
 from sim.servers.discovered.container import text_of
 from sim.servers.discovered.usage_access import Rejection, UsageAccess
-from sim.verify.checks.log_excerpts import error_lines
+from sim.support.log_excerpts import error_lines
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.connections import ClientRefused

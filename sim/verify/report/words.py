@@ -6,10 +6,10 @@ from collections import defaultdict
 
 from sim.report.groups import short_name
 from sim.result import Result
+from sim.support.log_excerpts import significant_lines
 from sim.support.wording import some
 from sim.verdict import Fidelity, Status
 from sim.verify.checks import rule_names
-from sim.verify.checks.log_excerpts import significant_lines
 from sim.verify.report.fixes import Fix, FixState
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.workloads import short_names

@@ -7,6 +7,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
+from sim.load.journeys.templates import encode
 from sim.services.addresses.api import NewAddress
 from sim.services.auth.api import Login, Register
 from sim.services.baskets.api import ItemQuantity
@@ -14,7 +15,6 @@ from sim.services.orders.api import Checkout
 from sim.services.products.api import CategoryDraft, ProductDraft, StockChange
 from sim.support.settings.project import find_project
 from sim.verify.observers.journeys.path import path_of
-from sim.verify.observers.journeys.templates import encode
 from sim.verify.sources import Sources
 
 _BODIES = (Login, CategoryDraft, ProductDraft, StockChange, Register, Login, NewAddress, ItemQuantity, Checkout)

@@ -6,7 +6,7 @@ import re
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from sim.verify.checks.log_excerpts import error_lines
+from sim.support.log_excerpts import error_lines
 from sim.verify.events.common import NotReady
 
 OF_THE_PROGRAM = frozenset({"CrashLoopBackOff", "Unhealthy", "NotListening", "NotReady", "BackoffLimitExceeded"})

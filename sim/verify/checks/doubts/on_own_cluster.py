@@ -14,6 +14,7 @@ from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.read.placeholders import MADE_UP
 from sim.servers.discovered.container import parse_image
 from sim.servers.discovered.mirrors import official_image_behind_mirror
+from sim.support.log_excerpts import NETWORK_ERROR, error_lines
 from sim.support.redaction import MARK
 from sim.support.settings.toml_text import toml_key
 from sim.support.wording import listed
@@ -28,7 +29,6 @@ from sim.verify.checks.doubts.failure import (
     UNTRUSTED_CERTIFICATE,
     Failure,
 )
-from sim.verify.checks.log_excerpts import NETWORK_ERROR, error_lines
 from sim.verify.checks.outcome import FOR_A_STAND_IN
 from sim.verify.checks.subjects import Subjects, container_named
 from sim.verify.events.start import Guess, Start

@@ -10,9 +10,9 @@ from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity, measured
+from sim.support.log_excerpts import NETWORK_ERROR
 from sim.support.wording import counted
 from sim.verify.checks.contention import doubt_of, shortage_in
-from sim.verify.checks.log_excerpts import NETWORK_ERROR
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted.start_order import DEADLOCK, GIVES_UP
 from sim.verify.checks.subjects import Subjects, log_lines, not_ready_evidence

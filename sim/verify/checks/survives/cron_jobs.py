@@ -12,10 +12,10 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.supplied import is_supplied
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
+from sim.support.log_excerpts import NETWORK_ERROR, error_lines
 from sim.support.wording import listed, some
 from sim.verdict import Status
 from sim.verify.checks.doubts.failure import FROM_A_SERVER, NO_FILE, NO_SCHEMA, Failure
-from sim.verify.checks.log_excerpts import NETWORK_ERROR, error_lines
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.starts.workloads import NOT_STARTED, judge_workloads
 from sim.verify.checks.subjects import Subjects, log_lines

@@ -12,8 +12,8 @@ from sim.manifests.discover.connections.dependencies import likely_dependencies
 from sim.manifests.discover.scaling import placement_obstacle, volume_obstacle
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
+from sim.support.log_excerpts import misses_data
 from sim.verify.checks.contention import doubt_of, shortage_behind
-from sim.verify.checks.log_excerpts import misses_data
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.subjects import Subjects, not_ready_evidence, not_ready_facts
 from sim.verify.checks.survives.drain import eviction_refused

@@ -11,9 +11,9 @@ from sim.history import Observation
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity
 from sim.servers.discovered.container import FieldPath
+from sim.support.log_excerpts import error_lines
 from sim.support.wording import counted, some
 from sim.verdict import Status
-from sim.verify.checks.log_excerpts import error_lines
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.subjects import container_named, end_of_log, last_error_line, log_lines

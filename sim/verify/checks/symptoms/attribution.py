@@ -10,8 +10,8 @@ from http import HTTPStatus
 from sim.history import Observation
 from sim.result import Result
 from sim.support.contention import Contention
+from sim.support.log_excerpts import has_lost_a_connection
 from sim.verdict import Status
-from sim.verify.checks.log_excerpts import has_lost_a_connection
 from sim.verify.checks.starts.running import Running
 from sim.verify.events import operations as ops
 from sim.verify.events.application_load import AfterLoad, DrillAtRate

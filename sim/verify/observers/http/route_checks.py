@@ -12,6 +12,7 @@ from sim.cluster.probing.http_clients import HttpClient, RequestOutcome
 from sim.cluster.resources import name_of
 from sim.errors import BadInput
 from sim.history import Outcome
+from sim.load.journeys.confidential import CONFIDENTIAL_NAME
 from sim.manifests.discover.connections.ingress_routes import IngressRoute, public_hosts
 from sim.manifests.discover.model import Workload
 from sim.not_checked import NotChecked
@@ -24,7 +25,6 @@ from sim.verify.observers.availability import open_ports
 from sim.verify.observers.http.dead_ends import dead_end_of
 from sim.verify.observers.http.http_requests import answer_fields, ask, leads_to_a_stand_in
 from sim.verify.observers.http.request_paths import ServicePath, declared_routes, host_in_cluster, unusable_urls
-from sim.verify.observers.journeys.confidential import CONFIDENTIAL_NAME
 from sim.verify.observers.journeys.path import destination_of
 from sim.verify.options import LiveOptions
 

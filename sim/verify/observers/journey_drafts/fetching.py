@@ -8,10 +8,11 @@ from dataclasses import replace
 from functools import cache
 from typing import Any
 
-from sim.cluster.probing.http_sender import HttpRequest, HttpResponse, HttpSender
+from sim.cluster.probing.http_sender import HttpSender
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.connections.ingress_routes import https_hosts
+from sim.support.http_messages import HttpRequest, HttpResponse
 from sim.support.object_id import ObjectId
 from sim.support.redaction import GATE
 from sim.verify.cluster.deployed import Deployed

@@ -7,8 +7,8 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from http import HTTPStatus
 
-from sim.cluster.probing.http_sender import HttpResponse
 from sim.manifests.read.chart_values import document_in
+from sim.support.http_messages import HttpResponse
 from sim.support.marked_yaml import Plain
 from sim.support.plain import mapping
 from sim.verify.events.journey_drafts import JourneyDraft

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 
 from sim.errors import SimError
-from sim.verify.observers.journeys.trial import Baseline
+from sim.load.journeys.trial import Baseline
 from sim.verify.observers.journeys.writer import Writer
 
 _LEAD_S = 0.75

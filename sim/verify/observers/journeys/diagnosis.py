@@ -10,24 +10,26 @@ from http import HTTPStatus
 
 from sim.errors import SimError
 from sim.history import Outcome
+from sim.load.journeys.answers import JourneyResponse
+from sim.load.journeys.browser import Approach
+from sim.load.journeys.counters import ReadCounter
+from sim.load.journeys.session import JourneySession
+from sim.load.journeys.trial import Baseline, NotAcknowledgedError, NotArrivedError
+from sim.load.journeys.writes import new_prefix
 from sim.manifests.discover.connections.ingress_routes import ingress_routes
 from sim.manifests.discover.model import Workload
+from sim.servers.discovered.usage import DataPlace
+from sim.support.log_excerpts import error_lines
 from sim.support.settings.journeys import Request
 from sim.support.waiting import poll
-from sim.verify.checks.log_excerpts import error_lines
 from sim.verify.checks.symptoms.rules import PODS_DIFFER
 from sim.verify.cluster.view import ServiceBackend
-from sim.verify.events.journeys import DataPlace, JourneyTried
-from sim.verify.observers.journeys.answers import JourneyResponse
-from sim.verify.observers.journeys.counters import ReadCounter
+from sim.verify.events.journeys import JourneyTried
 from sim.verify.observers.journeys.divided_files import balanced_owner, is_balanced, is_divided, writes_by_pod
-from sim.verify.observers.journeys.entrances import Approach
 from sim.verify.observers.journeys.failing_workers import FailingWorker, WorkerSearch
 from sim.verify.observers.journeys.path import destination_of
-from sim.verify.observers.journeys.session import JourneySession
 from sim.verify.observers.journeys.site import ClusterSite
-from sim.verify.observers.journeys.trial import Baseline, NotAcknowledgedError, NotArrivedError
-from sim.verify.observers.journeys.writer import Writer, new_prefix
+from sim.verify.observers.journeys.writer import Writer
 
 _MAX_PODS = 5
 _WRITES_PER_POD = 3

@@ -9,9 +9,9 @@ from sim.cluster.resources import name_of
 from sim.errors import SimError
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Service, Workload
-from sim.servers.discovered.usage import IdSearch
+from sim.servers.discovered.usage import DataPlace, IdSearch
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.events.journeys import DataPlace, JourneyTried
+from sim.verify.events.journeys import JourneyTried
 from sim.verify.observers.journeys.writer import Writer
 from sim.verify.observers.storage.files import search_files
 

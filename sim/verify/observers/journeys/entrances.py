@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from enum import StrEnum
 from urllib.parse import urlsplit
 
 from sim.errors import BadInput
@@ -13,15 +12,6 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.support.settings.journeys import Command
 from sim.verify.observers.http.http_load import target_of
-
-
-class Approach(StrEnum):
-    """How a journey's requests present themselves, in the order in which sim tries that."""
-
-    AS_VISITOR = "as its Ingress would"
-    AS_HTTPS = "with X-Forwarded-Proto: https"
-    """A load balancer before the Ingress may end TLS."""
-    AS_WRITTEN = "without the headers of an Ingress and a browser"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

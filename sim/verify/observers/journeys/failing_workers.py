@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
-from sim.verify.checks.log_excerpts import error_lines, has_lost_a_connection
+from sim.support.log_excerpts import error_lines, has_lost_a_connection
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.isolation import HostName
 from sim.verify.observers.servers.server_data import recent_log

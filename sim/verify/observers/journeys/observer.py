@@ -14,6 +14,11 @@ from sim.cluster.probing.http_sender import HttpSender
 from sim.cluster.shared.consent import Consent
 from sim.errors import BadInput, SimError
 from sim.history import Outcome
+from sim.load.journeys.browser import Browser
+from sim.load.journeys.confidential import secrets_of
+from sim.load.journeys.counters import StoreCounter
+from sim.load.journeys.session import JourneySession
+from sim.load.journeys.trial import Baseline, NotAcknowledgedError, NotArrivedError, try_journey
 from sim.manifests.discover.model import Workload
 from sim.support.object_id import ObjectId
 from sim.support.redaction import GATE
@@ -26,19 +31,15 @@ from sim.verify.events.journey_names import journey_target
 from sim.verify.events.journeys import Idleness, JourneyCounted, JourneyTried
 from sim.verify.observers.http.dead_ends import dead_end_of
 from sim.verify.observers.journeys.backlog import BacklogBuilder
-from sim.verify.observers.journeys.browser import Browser
-from sim.verify.observers.journeys.confidential import secrets_of, values_from_secrets
-from sim.verify.observers.journeys.counters import StoreCounter
 from sim.verify.observers.journeys.diagnosis import Diagnosis
 from sim.verify.observers.journeys.path import JourneyPath, path_of, paths_of
 from sim.verify.observers.journeys.reach import Reach, Refusal, refusal_of
 from sim.verify.observers.journeys.resuming import Resumption
-from sim.verify.observers.journeys.session import JourneySession
+from sim.verify.observers.journeys.secret_values import values_from_secrets
 from sim.verify.observers.journeys.settling import Settler
 from sim.verify.observers.journeys.site import ClusterSite
 from sim.verify.observers.journeys.sole_store import sole_store_of
 from sim.verify.observers.journeys.surroundings import read_surroundings
-from sim.verify.observers.journeys.trial import Baseline, NotAcknowledgedError, NotArrivedError, try_journey
 from sim.verify.observers.journeys.writer import Writer
 from sim.verify.observers.turn_observer import Disturbance, TurnObserver
 
@@ -202,7 +203,8 @@ class Journeys(TurnObserver):
     def _first_writes(self, writer: Writer, recorder: Recorder, diagnosis: Diagnosis) -> Baseline:
         """Tries the journey as a visitor, and then with other headers. Raises SimError."""
         path = diagnosis.site.path
-        attempt = partial(try_journey, writer, recorder, has_workers=bool(path.workers), caches=_caches(self.platform))
+        write = partial(writer.write, recorder)
+        attempt = partial(try_journey, writer, write, has_workers=bool(path.workers), caches=_caches(self.platform))
         if first := self._on_first_copy.get(path.journey.name):
             attempt = partial(attempt, expected=first.settler.baseline)
         try:

@@ -8,13 +8,13 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from sim.errors import RigError, SimError
-from sim.servers.discovered.usage import Backlog, LocationRole
+from sim.load.journeys.counters import Source
+from sim.load.journeys.site import JourneySite
+from sim.load.journeys.trial import Baseline, other_jobs_in, search_interval_s
+from sim.servers.discovered.usage import Backlog, DataPlace, LocationRole
 from sim.support.wording import counted, listed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events.journeys import DataPlace, Tally, Unfinished
-from sim.verify.observers.journeys.counters import Source
-from sim.verify.observers.journeys.site import JourneySite
-from sim.verify.observers.journeys.trial import Baseline, other_jobs_in, search_interval_s
+from sim.verify.events.journeys import Tally, Unfinished
 from sim.verify.observers.journeys.writer import Writer
 
 _POLL_S = 0.3

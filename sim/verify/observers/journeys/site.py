@@ -5,91 +5,32 @@ from __future__ import annotations
 import threading
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
-from typing import Protocol
 from urllib.parse import urlsplit
 
 from sim.clock import Clock
 from sim.cluster import streams
 from sim.cluster.capabilities import Activity
 from sim.cluster.probing.http_pool import HttpPool
-from sim.cluster.probing.http_sender import HttpRequest, HttpResponse, HttpSender
+from sim.cluster.probing.http_sender import HttpSender
 from sim.errors import BadInput, RigError, SimError
+from sim.load.journeys.site import Backlogs, Counts
+from sim.load.journeys.templates import Encoded
 from sim.manifests.discover.connections.dependencies import is_program, main_container
 from sim.manifests.discover.model import Server, Service, ServicePort, Workload
-from sim.servers.discovered.usage import Backlog, IdSearch, Location, SearchResult
+from sim.servers.discovered.usage import DataPlace, IdSearch, Location, SearchResult
+from sim.support.http_messages import HttpRequest, HttpResponse
 from sim.support.settings.journeys import Command, Request
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_access import login_to
 from sim.verify.cluster.view import ServiceBackend
-from sim.verify.events.journeys import DataPlace
 from sim.verify.observers.journeys.entrances import Entrance, Entrances, workload_for
 from sim.verify.observers.journeys.path import JourneyPath
-from sim.verify.observers.journeys.templates import Encoded
 from sim.verify.observers.safeguards import why_skipped
 from sim.verify.observers.servers.ledgers import why_not_written
 from sim.verify.observers.servers.server_data import backlogs_of, search_server, usage_of
 from sim.verify.observers.storage.files import search_files
-
-Counts = Mapping[DataPlace, Counter[str]]
-"""How often each place has each id."""
-Backlogs = Mapping[tuple[str, str], Backlog]
-"""By the broker's workload and the queue's name."""
-
-
-class JourneySite(Protocol):
-    """Where a journey runs. Each method raises SimError if sim's own means fail, or the run has to stop."""
-
-    @property
-    def clock(self) -> Clock: ...
-
-    @property
-    def search_failures(self) -> Mapping[str, str]:
-        """By a workload's name, why the latest search everywhere has left all or some of it out."""
-        ...
-
-    @property
-    def unsearched(self) -> Collection[str]:
-        """The servers on the path of which that search, or the question for backlogs after it, has not seen all."""
-        ...
-
-    @property
-    def keys(self) -> Mapping[str, Collection[str]]:
-        """By id, the keys under which a search everywhere has seen it stored."""
-        ...
-
-    def send(self, request: Request, encoded: Encoded, timeout_s: float) -> HttpResponse:
-        """Sends it once, to the Service that ``request`` leads to."""
-        ...
-
-    def public_origin(self, request: Request) -> tuple[str, str]:
-        """Returns the scheme and the host under which a visitor would send it."""
-        ...
-
-    def execute(self, command: Command, words: Sequence[str]) -> tuple[int, str]:
-        """Returns the exit code and the output."""
-        ...
-
-    def search(self, prefix: str, places: Collection[DataPlace]) -> Counts:
-        """Raises SimError, too, unless all these places were searched to their end."""
-        ...
-
-    def search_everywhere(self, prefix: str, keys: Mapping[str, Collection[str]] | None = None) -> Counts:
-        """Leaves out what cannot be searched. It counts ``OTHER_JOBS`` too. ``keys``: as in ``IdSearch``."""
-        ...
-
-    def backlogs(self) -> Backlogs:
-        """Leaves out a broker that does not answer."""
-        ...
-
-    def watching_pushes(self, prefix: str) -> AbstractContextManager[set[DataPlace]]:
-        """After its block, the set has the places to which ids were added in it, as far as the servers tell."""
-        ...
-
-    def pause(self, duration_s: float) -> float:
-        """Sleeps between two polls. Returns the factor by which a busy machine stretches each wait."""
-        ...
 
 
 @dataclass(slots=True)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
+from sim.load.journeys.site import Counts
 from sim.manifests.discover.inventory import Inventory
 from sim.servers.discovered.usage import OTHER_JOBS, LocationRole
-from sim.verify.observers.journeys.site import ClusterSite, Counts
+from sim.verify.observers.journeys.site import ClusterSite
 
 
 def sole_store_of(site: ClusterSite, prefix: str) -> str:

@@ -1,22 +1,19 @@
-"""Gives each write of a journey its id, records it, and keeps a pace that the application can follow."""
+"""Sends and records the writes of a journey, at a pace that the application can follow."""
 
 from __future__ import annotations
 
-import secrets
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from sim.history import Outcome
-from sim.servers.discovered.usage import ID_DIGITS
+from sim.load.journeys.trial import MAX_RATE_PER_S
+from sim.load.journeys.writes import JourneyWrites
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.journey_names import journey_target
 from sim.verify.events.journeys import JourneyWrite
-from sim.verify.observers.journeys.session import JourneySession
-from sim.verify.observers.servers.own_names import as_letters
 
-MAX_RATE_PER_S = 4.0
 _SURGE_FACTOR = 3.0
 _SURGE_DURATION_S = 5.0
 """From the beginning of a fault until its signal has reached the worker, which takes a kill a few seconds."""
@@ -28,40 +25,19 @@ _MIN_PAUSE_S = 0.002
 """Between two writes, so that a read gets its turn at the session."""
 _RETRY_S = 0.5
 _TURNED_AWAY = frozenset({302, 303, 401, 403, 419, 429})
-_LAST_NUMBER = 10**ID_DIGITS - 1
-
-
-def new_prefix() -> str:
-    """Not from the seed: a kept cluster has the writes of earlier runs."""
-    return f"sim{as_letters(secrets.token_bytes())}"
 
 
 @dataclass(slots=True)
-class Writer:
-    """Sends one write at a time, so a slow application gets fewer. ``acknowledged`` are in their order."""
+class Writer(JourneyWrites):
+    """Sends one write at a time, so a slow application gets fewer."""
 
-    session: JourneySession
-    prefix: str = field(default_factory=new_prefix)
     rate_per_s: float = MAX_RATE_PER_S
-    acknowledged: list[str] = field(default_factory=list)
     has_full_backlog: bool = False
     """The workers have enough to do, so it sends only a few."""
     is_paused: bool = False
-    _sent: int = 0
     _last_unpaced: int = 0
     _surge_ends_s: float = 0.0
     _full_rate_ends_s: float = 0.0
-
-    @property
-    def never_written_id(self) -> str:
-        return f"{self.prefix}{_LAST_NUMBER}"
-
-    def new_id(self) -> str:
-        """Empty when they are used up."""
-        if self._sent + 1 >= _LAST_NUMBER:
-            return ""
-        self._sent += 1
-        return f"{self.prefix}{self._sent:0{ID_DIGITS}d}"
 
     def write(self, recorder: Recorder) -> bool:
         """Sends and records a write with a new id. Returns whether it was acknowledged."""

@@ -9,16 +9,16 @@ from dataclasses import replace
 
 from sim.errors import SimError
 from sim.history import History, Outcome
+from sim.load.journeys.counters import StoreCounter
+from sim.load.journeys.trial import Baseline
 from sim.not_checked import NotChecked
 from sim.servers.discovered.usage import LocationRole
 from sim.verify.checks.survives.journeys.accounting import TurnBalance, balance_of_one_count
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events.application_load import WriteCount
 from sim.verify.events.journeys import JourneyCounted
-from sim.verify.observers.journeys.counters import StoreCounter
 from sim.verify.observers.journeys.observer import WorkingJourney
 from sim.verify.observers.journeys.settling import Settled, Settler
-from sim.verify.observers.journeys.trial import Baseline
 
 _POLL_S = 0.05
 _QUIET_S = 3.0

@@ -12,13 +12,13 @@ from dataclasses import dataclass, replace
 from http import HTTPStatus
 
 from sim.cluster.probing.http_pool import HttpPool
-from sim.cluster.probing.http_sender import HttpRequest, HttpResponse
 from sim.cluster.resources import PODS
 from sim.errors import RigError, SimError
 from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.connections.ingress_routes import https_hosts, ingress_routes
 from sim.manifests.discover.model import Service, ServicePort, Workload
+from sim.support.http_messages import HttpRequest, HttpResponse
 from sim.support.object_id import ObjectId
 from sim.support.settings.load_settings import MAX_RATE_PER_S
 from sim.support.settings.objectives import Objective

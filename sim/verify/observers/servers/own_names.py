@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import hashlib
-import string
 
 from sim.cluster.shared.consent import Consent
+from sim.support.wording import as_letters
 
 
 def own_suffix(consent: Consent | None, namespace: str) -> str:
@@ -13,7 +13,3 @@ def own_suffix(consent: Consent | None, namespace: str) -> str:
     if consent is None:
         return ""
     return as_letters(hashlib.sha256(consent.namespaces[namespace].encode()).digest())
-
-
-def as_letters(digest: bytes) -> str:
-    return "".join(string.ascii_lowercase[byte % 26] for byte in digest[:6])

@@ -9,8 +9,8 @@ from sim.report.groups import Alike, carried_from, whose
 from sim.report.labels import LABELS
 from sim.report.printable import printable
 from sim.result import Result
+from sim.support.log_excerpts import significant_lines
 from sim.verdict import Status
-from sim.verify.checks.log_excerpts import significant_lines
 from sim.verify.report.causes import Cause, advice_of, causes_of, summary_of
 from sim.verify.report.fixes import Fix, FixState
 from sim.verify.report.formats.last_screen import Detail, in_order

@@ -6,8 +6,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from sim.history import Observation
+from sim.servers.discovered.usage import DataPlace
 from sim.verify.events.journey_names import journey_name
-from sim.verify.events.journeys import DataPlace, JourneyTried
+from sim.verify.events.journeys import JourneyTried
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,13 +9,12 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from sim.servers.discovered.usage import Location, LocationRole
+from sim.servers.discovered.usage import DataPlace, Location, LocationRole
 from sim.support.redaction import GATE
 from sim.verify.checks.basis import applications_in
 from sim.verify.checks.coverage import coverage_of, covered_in
 from sim.verify.checks.outcome import Covered, summed
 from sim.verify.events import operations as ops
-from sim.verify.events.journeys import DataPlace
 from sim.verify.report.formats.document import render_json
 from sim.verify.report.formats.markdown import render_markdown
 from sim.verify.report.formats.page import render_page

@@ -11,20 +11,20 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from sim.cluster.probing.http_sender import HttpResponse
 from sim.errors import SimError
 from sim.history import History, Outcome
+from sim.load.journeys.browser import Browser
+from sim.load.journeys.session import JourneySession
+from sim.load.journeys.trial import try_journey
 from sim.result import Result
-from sim.servers.discovered.usage import OTHER_JOBS, Backlog, Location, LocationRole
+from sim.servers.discovered.usage import OTHER_JOBS, Backlog, DataPlace, Location, LocationRole
+from sim.support.http_messages import HttpResponse
 from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.events import operations as ops
-from sim.verify.events.journeys import DataPlace, JourneyCounted, JourneyTried
-from sim.verify.observers.journeys.browser import Browser
-from sim.verify.observers.journeys.session import JourneySession
+from sim.verify.events.journeys import JourneyCounted, JourneyTried
 from sim.verify.observers.journeys.settling import Settler
-from sim.verify.observers.journeys.trial import try_journey
 from sim.verify.observers.journeys.writer import Writer
 from tests.unit.samples.verifications.verify_live_sample import deployment, env, inventory_of, service
 
@@ -168,7 +168,9 @@ class Drilled:
         self.recorder = Recorder(History(), shop, 0.0, ops.SURVIVES, copy=copy)
         self.has_stopped = False
         self.writer = Writer(JourneySession(Browser(shop, journey, self.secrets)))
-        self.baseline = try_journey(self.writer, self.recorder, has_workers=bool(workers), caches=())
+        self.baseline = try_journey(
+            self.writer, partial(self.writer.write, self.recorder), has_workers=bool(workers), caches=()
+        )
         self.settler = Settler(self.writer, self.baseline)
         self.settler.accept_first_writes()
         self.recorder.record(

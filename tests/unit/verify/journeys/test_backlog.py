@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.cluster.probing.http_sender import HttpResponse
+from sim.support.http_messages import HttpResponse
 from sim.verify.events.journeys import Idleness
 from sim.verify.observers.journeys.backlog import BacklogBuilder
 from tests.unit.verify.journeys.shop import READ, STORE, WORKER, Drilled, Shop

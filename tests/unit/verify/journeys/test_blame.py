@@ -6,11 +6,11 @@ from dataclasses import replace
 
 import pytest
 
-from sim.servers.discovered.usage import Location, LocationRole
+from sim.servers.discovered.usage import DataPlace, Location, LocationRole
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.journeys.accounting import TurnBalance
 from sim.verify.checks.survives.journeys.blame import Suspects
-from sim.verify.events.journeys import DataPlace, JourneyCounted, JourneyTried
+from sim.verify.events.journeys import JourneyCounted, JourneyTried
 from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of
 from tests.unit.verify.journeys.shop import JOBS, STORE, WEB, WORKER, Drilled, Shop
 

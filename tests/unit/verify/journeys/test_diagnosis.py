@@ -3,23 +3,24 @@
 from __future__ import annotations
 
 from collections import Counter
+from functools import partial
 from pathlib import Path
 
 import pytest
 
-from sim.cluster.probing.http_sender import HttpResponse
 from sim.errors import SimError
 from sim.history import Outcome
+from sim.load.journeys.browser import Browser
+from sim.load.journeys.session import JourneySession
+from sim.load.journeys.trial import try_journey
 from sim.servers.discovered.usage import Backlog
+from sim.support.http_messages import HttpResponse
 from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.events.journeys import JourneyTried
-from sim.verify.observers.journeys.browser import Browser
 from sim.verify.observers.journeys.diagnosis import Diagnosis
 from sim.verify.observers.journeys.failing_workers import WorkerSearch
 from sim.verify.observers.journeys.path import path_of
-from sim.verify.observers.journeys.session import JourneySession
-from sim.verify.observers.journeys.trial import try_journey
 from sim.verify.observers.journeys.writer import Writer
 from tests.unit.samples.verifications.verify_cluster_sample import Sample
 from tests.unit.samples.verifications.verify_live_sample import deployment
@@ -70,7 +71,7 @@ def test_whose_fault_it_is(shop: Shop, settings: dict, culprit: str | None) -> N
     recorder = shop.platform.recorder
     session = JourneySession(Browser(shop, journey, set()))
     with pytest.raises(SimError) as raised:
-        try_journey(Writer(session), recorder, has_workers=True, caches=())
+        try_journey(writer := Writer(session), partial(writer.write, recorder), has_workers=True, caches=())
     workers = () if journey.name == "by-cronjob" else (WORKER,)
     tried = JourneyTried(target="Journey order", outcome=Outcome.FAILED, entries=(WEB,), workers=workers)
     recorder.record(Diagnosis(shop, session).of_failure(tried, raised.value))
@@ -117,7 +118,8 @@ def test_stored_writes_do_not_hide_a_worker_that_fails(has_worker: bool, culprit
     shop.search_everywhere = lambda _prefix: {ORDERS: Counter(shop.posted)}
     shop.platform = _worker_search(["ERROR no such table"] * 4).platform
     session = JourneySession(Browser(shop, journey, set()))
-    baseline = try_journey(Writer(session), shop.platform.recorder, has_workers=True, caches=())
+    writer = Writer(session)
+    baseline = try_journey(writer, partial(writer.write, shop.platform.recorder), has_workers=True, caches=())
     tried = JourneyTried(target="Journey order", outcome=Outcome.FAILED, entries=(WEB,), workers=(WORKER,))
     failure = Diagnosis(shop, session).of_unfinished_jobs(tried, baseline)
     assert (failure and failure.culprit) == culprit

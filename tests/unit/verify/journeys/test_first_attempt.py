@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from sim.cluster.probing.http_sender import HttpResponse
 from sim.errors import BadInput
+from sim.load.journeys.answers import Acknowledgement, JourneyResponse
+from sim.load.journeys.browser import Approach, Browser
+from sim.load.journeys.session import JourneySession
+from sim.support.http_messages import HttpResponse
 from sim.support.settings.journey_parsing import parse_journeys
-from sim.verify.observers.journeys.answers import Acknowledgement, JourneyResponse
-from sim.verify.observers.journeys.browser import Browser
-from sim.verify.observers.journeys.entrances import Approach, Entrances
+from sim.verify.observers.journeys.entrances import Entrances
 from sim.verify.observers.journeys.path import path_of
-from sim.verify.observers.journeys.session import JourneySession
 from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, made, service
 from tests.unit.verify.journeys.shop import WRITE, Shop
 

@@ -7,8 +7,8 @@ import pytest
 from sim.errors import BadInput, RigError
 from sim.support.settings.journeys import Journey, Request
 from sim.verify.incremental.relations import Relations
-from sim.verify.observers.journeys.confidential import values_from_secrets
 from sim.verify.observers.journeys.path import path_of
+from sim.verify.observers.journeys.secret_values import values_from_secrets
 from tests.unit.samples.verifications.verify_live_sample import deployment, env, inventory_of, made, service
 
 _SHOP = inventory_of(

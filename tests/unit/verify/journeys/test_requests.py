@@ -14,15 +14,16 @@ from types import SimpleNamespace
 import pytest
 
 from sim.clock import SystemClock
-from sim.cluster.probing.http_sender import HttpRequest, HttpResponse, HttpSender
+from sim.cluster.probing.http_sender import HttpSender
 from sim.cluster.probing.in_pod import relay
 from sim.history import Outcome
+from sim.load.journeys.answers import Acknowledgement, JourneyResponse
+from sim.load.journeys.browser import Browser
+from sim.load.journeys.confidential import secrets_of
+from sim.load.journeys.counters import ReadCounter
+from sim.load.journeys.session import JourneySession
+from sim.support.http_messages import HttpRequest, HttpResponse
 from sim.support.settings.journey_parsing import parse_journeys
-from sim.verify.observers.journeys.answers import Acknowledgement, JourneyResponse
-from sim.verify.observers.journeys.browser import Browser
-from sim.verify.observers.journeys.confidential import secrets_of
-from sim.verify.observers.journeys.counters import ReadCounter
-from sim.verify.observers.journeys.session import JourneySession
 
 _ID = "simabcdef00001"
 _TOKEN = "abc.def-0123456789"

@@ -8,14 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from sim.servers.discovered.usage import OTHER_JOBS, Location, LocationRole
+from sim.servers.discovered.usage import OTHER_JOBS, DataPlace, Location, LocationRole
 from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.data.durability import judge_not_drilled
 from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.checks.survives.journeys.sole_stores import drilled_through_journeys, with_sole_stores
 from sim.verify.events import operations as ops
-from sim.verify.events.journeys import DataPlace
 from sim.verify.observers.journeys.path import path_of
 from sim.verify.observers.journeys.sole_store import sole_store
 from tests.unit.samples.verifications.verify_live_sample import deployment, env, inventory_of, service

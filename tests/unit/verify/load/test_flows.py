@@ -10,9 +10,9 @@ import pytest
 
 from sim.clock import SystemClock
 from sim.cluster.probing.http_pool import HttpPool
-from sim.cluster.probing.http_sender import HttpRequest, HttpResponse
 from sim.errors import RigError
 from sim.servers.endpoint import Endpoint
+from sim.support.http_messages import HttpRequest, HttpResponse
 from sim.support.waiting import poll
 from sim.verify.observers.load.flows import FailedRequestError, TurnedAwayError, error_of
 

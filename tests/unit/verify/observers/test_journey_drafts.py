@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from sim.cluster.probing.http_sender import HttpResponse
 from sim.services.catalogue import SERVICE_MODULES
 from sim.services.gateway.openapi import document
 from sim.services.gateway.published import published_routes
+from sim.support.http_messages import HttpResponse
 from sim.support.settings.journey_parsing import parse_journeys
 from sim.verify.events import operations as ops
 from sim.verify.observers.journey_drafts.site import CrawledSite

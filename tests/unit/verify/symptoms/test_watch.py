@@ -7,8 +7,8 @@ import pytest
 from sim.cluster.resources import EVENTS, JOBS, PODS
 from sim.result import Step
 from sim.support.contention import Contention, Period
+from sim.support.log_excerpts import shortened, significant_lines
 from sim.verify.checks.contention import doubt_of
-from sim.verify.checks.log_excerpts import shortened, significant_lines
 from sim.verify.cluster.not_ready import cause_of
 from sim.verify.events.symptoms import Symptom, SymptomKind
 from sim.verify.observers.http.http_requests import Routes

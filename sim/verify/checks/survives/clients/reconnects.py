@@ -14,9 +14,9 @@ from sim.manifests.discover.supplied import is_supplied
 from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.discovered.usage_access import Waits
+from sim.support.log_excerpts import NETWORK_ERROR, misses_data
 from sim.support.wording import counted, listed
 from sim.verify.checks.contention import shortage_in, undecided_by
-from sim.verify.checks.log_excerpts import NETWORK_ERROR, misses_data
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.subjects import Subjects, end_of_log, log_lines
 from sim.verify.checks.survives.requests import failed, how_it_failed

@@ -7,11 +7,11 @@ from dataclasses import dataclass, field, replace
 
 from sim.checks.ledger import Ledger, balance
 from sim.history import Outcome
-from sim.servers.discovered.usage import LocationRole
+from sim.servers.discovered.usage import DataPlace, LocationRole
 from sim.verify.events import operations as ops
 from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.drills import TurnEnd
-from sim.verify.events.journeys import DataPlace, JourneyCounted, JourneyTried, JourneyWrite, Tally
+from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite, Tally
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

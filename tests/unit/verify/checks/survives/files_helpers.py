@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from dataclasses import asdict
 
-from sim.servers.discovered.usage import Location, LocationRole
+from sim.servers.discovered.usage import DataPlace, Location, LocationRole
 from sim.verify.checks.survives.data.files import judge_files
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import DrillFacts
-from sim.verify.events.journeys import DataPlace
 from sim.verify.observers.storage.kept_files import KeptFiles
 from sim.verify.observers.turn_observer import Disturbance
 from tests.unit.samples.pod_files_sample import Later, Pods, sqlite, web

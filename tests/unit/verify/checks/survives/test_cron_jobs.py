@@ -11,7 +11,7 @@ from sim.clock import SystemClock
 from sim.history import History, Outcome
 from sim.manifests.discover.connections.dependencies import names_outside_host
 from sim.result import Result
-from sim.servers.discovered.usage import Location, LocationRole
+from sim.servers.discovered.usage import DataPlace, Location, LocationRole
 from sim.verdict import Fidelity, Status
 from sim.verify.checks.survives.cron_jobs import judge_cron_jobs
 from sim.verify.cluster.recorder import Recorder
@@ -19,7 +19,6 @@ from sim.verify.events import operations as ops
 from sim.verify.events.common import NotReady
 from sim.verify.events.cron_jobs import ContentsCompared, CronJobRun, CronJobSkipped, WritesReadBack
 from sim.verify.events.event import Event
-from sim.verify.events.journeys import DataPlace
 from tests.unit.samples.verifications.verify_live_sample import (
     cron_job,
     deployment,

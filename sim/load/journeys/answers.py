@@ -10,7 +10,7 @@ from functools import cached_property
 from html.parser import HTMLParser
 from http import HTTPStatus
 
-from sim.cluster.probing.http_sender import HttpResponse
+from sim.support.http_messages import HttpResponse
 
 _LOGIN_PAGE = re.compile(
     r"/(?:(?:wp-)?log[-_]?[io]n|sign[-_]?in|sessions?/new|authorize|openid-connect/auth|oauth2/start)(?:\.\w+)?$",

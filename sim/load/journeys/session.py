@@ -9,17 +9,17 @@ from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from typing import cast
 
-from sim.cluster.probing.http_sender import HttpResponse
 from sim.errors import RigError, SimError
 from sim.history import Outcome
+from sim.load.journeys.answers import Acknowledgement, JourneyResponse
+from sim.load.journeys.browser import Browser
+from sim.load.journeys.confidential import quoted_error
+from sim.load.journeys.site import JourneySite
+from sim.load.journeys.templates import MissingFieldError, Values, filled, values_of
 from sim.servers.protocols.messaging_protocol import OperationResult
+from sim.support.http_messages import HttpResponse
+from sim.support.log_excerpts import significant_lines
 from sim.support.settings.journeys import PLACEHOLDER, Command, Request, texts_in
-from sim.verify.checks.log_excerpts import significant_lines
-from sim.verify.observers.journeys.answers import Acknowledgement, JourneyResponse
-from sim.verify.observers.journeys.browser import Browser
-from sim.verify.observers.journeys.confidential import quoted_error
-from sim.verify.observers.journeys.site import JourneySite
-from sim.verify.observers.journeys.templates import MissingFieldError, Values, filled, values_of
 
 _SETUP_TIMEOUT_S = 30.0
 """An installer takes a while."""

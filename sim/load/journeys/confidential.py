@@ -9,13 +9,9 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
 from urllib.parse import parse_qsl, urlsplit
 
-from sim.cluster.probing.http_sender import HttpResponse
-from sim.errors import RigError
-from sim.manifests.discover.containers import ReferencedObjects
-from sim.manifests.discover.inventory import Inventory
+from sim.support.http_messages import HttpResponse
 from sim.support.redaction import GATE, MARK, without_values
-from sim.support.settings.journeys import PLACEHOLDER, SECRET, Journey, Request, texts_in
-from sim.verify.observers.journeys.path import destination_of
+from sim.support.settings.journeys import PLACEHOLDER, Journey, Request, texts_in
 
 CONFIDENTIAL_NAME = re.compile(
     r"pass|pwd|secret|token|key|auth|cookie|session|csrf|nonce|credential|jwt", re.IGNORECASE
@@ -25,21 +21,6 @@ _MARKUP = re.compile(r"<(script|style)\b.*?</\1>|<[^<>]*>", re.DOTALL | re.IGNOR
 _TOKEN_LIKE = re.compile(r"(?=[\w+=-]*\d)[\w+=-]{16,}")
 _SCANNED_CHARACTERS = 20_000
 _QUOTED_CHARACTERS = 200
-
-
-def values_from_secrets(journey: Journey, inventory: Inventory) -> dict[str, str]:
-    """The value of each ``{secret.NAME/KEY}``, from the namespace of the write's Service. Raises RigError."""
-    namespace = destination_of(journey.write, inventory).service.id.created_in
-    sources, values = ReferencedObjects(inventory.objects), {}
-    for placeholder in {name for step in journey.steps for name in step.placeholders}:
-        if placeholder.startswith(SECRET):
-            name, _, key = placeholder.removeprefix(SECRET).partition("/")
-            text = sources.value(namespace, "Secret", name, key).text
-            if text is None:
-                what = f"sim has no value for the key {key} of Secret {namespace}/{name}"
-                raise RigError(what, next_step="Name a Secret that the manifests define, or that their pods use.")
-            values[placeholder] = text
-    return values
 
 
 def secrets_of(journey: Journey) -> set[str]:

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field, replace
+from enum import StrEnum
 from http import HTTPStatus
 from urllib.parse import quote, unquote, urljoin, urlsplit
 
+from sim.load.journeys.answers import JourneyResponse
+from sim.load.journeys.confidential import CONFIDENTIAL_NAME, quoted_error
+from sim.load.journeys.site import JourneySite
+from sim.load.journeys.templates import Encoded, Values, encode
 from sim.support.redaction import GATE
 from sim.support.settings.journeys import COOKIE, Journey, Request
-from sim.verify.observers.journeys.answers import JourneyResponse
-from sim.verify.observers.journeys.confidential import CONFIDENTIAL_NAME, quoted_error
-from sim.verify.observers.journeys.entrances import Approach
-from sim.verify.observers.journeys.site import JourneySite
-from sim.verify.observers.journeys.templates import Encoded, Values, encode
 
 _MAX_REDIRECTS = 5
 _MIN_TOKEN_LENGTH = 12
@@ -22,6 +22,15 @@ _MAX_LEARNT_SECRETS = 200
 """A server may renew a cookie with every answer."""
 _CSRF_HEADERS = {"XSRF-TOKEN": "X-Xsrf-Token", "csrftoken": "X-Csrftoken"}
 _FAILURES = {"cut": "was cut off", "timeout": "timed out", "refused": "was refused"}
+
+
+class Approach(StrEnum):
+    """How a journey's requests present themselves, in the order in which sim tries that."""
+
+    AS_VISITOR = "as its Ingress would"
+    AS_HTTPS = "with X-Forwarded-Proto: https"
+    """A load balancer before the Ingress may end TLS."""
+    AS_WRITTEN = "without the headers of an Ingress and a browser"
 
 
 @dataclass(slots=True)

@@ -4,20 +4,20 @@ from __future__ import annotations
 
 import math
 import statistics
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
 
 from sim.errors import RigError, SimError
-from sim.servers.discovered.usage import OTHER_JOBS, LocationRole
+from sim.load.journeys.answers import Acknowledgement, JourneyResponse
+from sim.load.journeys.counters import ReadCounter, Source, StoreCounter, WriteCounter
+from sim.load.journeys.session import JourneySession
+from sim.load.journeys.site import Backlogs, Counts, JourneySite
+from sim.load.journeys.writes import JourneyWrites
+from sim.servers.discovered.usage import OTHER_JOBS, DataPlace, LocationRole
 from sim.support.wording import counted
-from sim.verify.cluster.recorder import Recorder
-from sim.verify.events.journeys import DataPlace
-from sim.verify.observers.journeys.answers import Acknowledgement, JourneyResponse
-from sim.verify.observers.journeys.counters import ReadCounter, Source, StoreCounter, WriteCounter
-from sim.verify.observers.journeys.site import Backlogs, Counts, JourneySite
-from sim.verify.observers.journeys.writer import MAX_RATE_PER_S, Writer
 
+MAX_RATE_PER_S = 4.0
 _FIRST_WRITES = 4
 _FIRST_WRITE_TIMEOUT_S = 20.0
 """kube-proxy follows a Ready pod with a delay, and a program may connect to its servers only then."""
@@ -104,10 +104,16 @@ def search_interval_s(still_s: float) -> float:
 
 
 def try_journey(
-    writer: Writer, recorder: Recorder, *, has_workers: bool, caches: Collection[str], expected: Baseline | None = None
+    writer: JourneyWrites,
+    write: Callable[[], bool],
+    *,
+    has_workers: bool,
+    caches: Collection[str],
+    expected: Baseline | None = None,
 ) -> Baseline:
     """Raises SimError, which says what keeps sim from counting. ``caches``: the servers that keep nothing on disk.
 
+    ``write`` sends and records one write in the ``writer``'s session, and returns whether it was acknowledged.
     ``expected``: that of another copy. Once the writes are where they came to rest there, nothing more is awaited.
     """
     session = writer.session
@@ -116,7 +122,7 @@ def try_journey(
     backlogs_before = site.backlogs()
     jobs_before = other_jobs_in(site.search_everywhere(writer.prefix)) if has_workers else {}
     with site.watching_pushes(writer.prefix) as pushed_to:
-        acknowledged_as = _send_first_writes(writer, recorder, setup_failures)
+        acknowledged_as = _send_first_writes(session, write, setup_failures)
     reader = ReadCounter(session, journey.read) if journey.read else None
     arrivals = _Arrivals(site, writer.prefix, tuple(writer.acknowledged), reader)
     if reader:
@@ -157,14 +163,13 @@ def other_jobs_in(found: Counts) -> dict[DataPlace, int]:
     return {queue: counts[OTHER_JOBS] for queue, counts in found.items() if counts[OTHER_JOBS]}
 
 
-def _send_first_writes(writer: Writer, recorder: Recorder, setup_failures: Sequence[str]) -> str:
+def _send_first_writes(session: JourneySession, write: Callable[[], bool], setup_failures: Sequence[str]) -> str:
     """Learns the session's acknowledgement. Returns that in words."""
-    session = writer.session
     site, journey = session.browser.site, session.browser.journey
     ends_s = site.clock.now_s() + _FIRST_WRITE_TIMEOUT_S
     answers: list[JourneyResponse] = []
     while len(answers) < _FIRST_WRITES:
-        if writer.write(recorder) and session.last_answer:
+        if write() and session.last_answer:
             answers.append(session.last_answer)
         elif site.clock.now_s() < ends_s and (session.has_failed_for_now or session.has_setup_failed_for_now):
             site.pause(2.0)
@@ -185,7 +190,7 @@ def _send_first_writes(writer: Writer, recorder: Recorder, setup_failures: Seque
     return "\n".join([*setup_failures, descriptions[0]])
 
 
-def _require_absence(reader: ReadCounter, writer: Writer) -> None:
+def _require_absence(reader: ReadCounter, writer: JourneyWrites) -> None:
     try:
         occurrences = reader.count_never_written(writer.acknowledged[0], writer.never_written_id)
     except SimError as error:

@@ -11,8 +11,8 @@ from urllib.parse import quote, urlencode, urlsplit
 from urllib3 import encode_multipart_formdata
 
 from sim.errors import RigError
+from sim.load.journeys.answers import JourneyResponse
 from sim.support.settings.journeys import COOKIE, PLACEHOLDER, Request
-from sim.verify.observers.journeys.answers import JourneyResponse
 
 Values = Mapping[str, object]
 """A placeholder, without its braces → its value."""

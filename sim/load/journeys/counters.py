@@ -9,13 +9,12 @@ from http import HTTPStatus
 from typing import Protocol
 
 from sim.errors import RigError
-from sim.servers.discovered.usage import LocationRole
+from sim.load.journeys.answers import JourneyResponse
+from sim.load.journeys.session import JourneySession
+from sim.load.journeys.site import JourneySite
+from sim.load.journeys.templates import Values, filled
+from sim.servers.discovered.usage import DataPlace, LocationRole
 from sim.support.settings.journeys import ID, PLACEHOLDER, Request
-from sim.verify.events.journeys import DataPlace
-from sim.verify.observers.journeys.answers import JourneyResponse
-from sim.verify.observers.journeys.session import JourneySession
-from sim.verify.observers.journeys.site import JourneySite
-from sim.verify.observers.journeys.templates import Values, filled
 
 Source = DataPlace | None
 """Where writes are counted. None: in the answers to ``read``."""
