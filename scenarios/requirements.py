@@ -7,7 +7,7 @@ Server kinds are listed in ``Scenario.needs`` instead, and the services that a j
 from __future__ import annotations
 
 import fnmatch
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 
 from sim.not_checked import NotChecked
@@ -120,7 +120,9 @@ _WITH_ANY_PROGRAM = (
     "isolation/*-under-policies",
     "isolation/mutations-*",
     "failover/drain-budget",
+    "isolation/service-*",
     "failover/service-*",
+    "throughput/service-*",
 )
 """These call no route of the gateway or of a service."""
 _WITH_NAMED_SERVICES = ("contract/*", "edge/*", "platform/*", "isolation/customers")
@@ -138,7 +140,9 @@ _OF_THE_WHOLE_STACK = ("conformance/prometheus-scrape-settings", "isolation/toke
 """These scenarios cannot tell a server that was never started from one that is wrong."""
 
 
-def fitted(scenarios: Mapping[str, Scenario], topology: Topology) -> Mapping[str, Scenario]:
+def fitted(
+    scenarios: Mapping[str, Scenario], topology: Topology, with_journey: Collection[str]
+) -> Mapping[str, Scenario]:
     """Adapt the scenarios of ``WITH_WHATEVER_IS_THERE`` to a topology.
 
     They need every kind listed under ``servers``, and no Redis, Jaeger or log agent if the topology has none.

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping, Sequence
 
+from sim.documented.journeys.declared import journeys_of, journeys_through, services_under_test
 from sim.scenario import Scenario
 from sim.topology.model import Topology
+from sim.topology.programs import programs
 
 from .alerts import table as alerts
 from .as_written import table as as_written
@@ -15,8 +17,9 @@ from .corrections import with_corrections
 from .durations import with_duration
 from .edge import table as edge
 from .effects import with_effect
-from .failover import own_service
+from .failover import own_service as service_failover
 from .failover import table as failover
+from .isolation import own_service as service_isolation
 from .isolation import table as isolation
 from .kubernetes import table as kubernetes
 from .limits import table as limits
@@ -54,10 +57,27 @@ SCENARIOS: Mapping[str, Scenario] = {
 
 
 def scenarios_for(topology: Topology) -> Mapping[str, Scenario]:
-    """All scenarios, including those of services that only this topology has or describes."""
+    """All scenarios, with those of the user's services and journeys. Raises BadInput for a wrong journey."""
+    under_test = services_under_test(topology)
+    with_journey = [key for key in under_test if journeys_through(topology, key)]
+    served = {one.service for one in journeys_of(topology)}.intersection(under_test)
+    return _table(topology, under_test, with_journey, served)
+
+
+def possible_scenarios(topology: Topology) -> Mapping[str, Scenario]:
+    """Every scenario that a run of this topology may have had, whatever its images and its project's settings were."""
+    keys = tuple(programs(topology))
+    return _table(topology, keys, keys, keys)
+
+
+def _table(
+    topology: Topology, under_test: Sequence[str], with_journey: Collection[str], served: Collection[str]
+) -> Mapping[str, Scenario]:
+    """``served``: the services that acknowledge a journey's writes themselves."""
+    found = [*SCENARIOS.values(), *contract.added(topology), *throughput.added(topology, served)]
+    for key in under_test:
+        found.append(service_isolation.scenario(topology, key))
+        found.append(service_failover.scenario(topology, key, has_journey=key in with_journey))
     groups = list(dict.fromkeys(scenario.group for scenario in SCENARIOS.values()))
-    found = sorted(
-        (*SCENARIOS.values(), *contract.added(topology), *own_service.added(topology)),
-        key=lambda scenario: groups.index(scenario.group),
-    )
-    return fitted({scenario.name: scenario for scenario in found}, topology)
+    found.sort(key=lambda scenario: groups.index(scenario.group))
+    return fitted({scenario.name: scenario for scenario in found}, topology, with_journey)

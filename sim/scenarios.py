@@ -12,17 +12,26 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:  # type checkers do not follow __path__, and know the modules by their folder's name
     from scenarios.alerts.coverage import coverage
-    from scenarios.table import SCENARIOS, scenarios_for
+    from scenarios.table import SCENARIOS, possible_scenarios, scenarios_for
     from scenarios.throughput.capacity_model import capacity_model
     from scenarios.throughput.checks.capacity_model import judge_capacity_model
     from scenarios.throughput.requests import requests_of
 
-__all__ = ["SCENARIOS", "capacity_model", "coverage", "judge_capacity_model", "requests_of", "scenarios_for"]
+__all__ = [
+    "SCENARIOS",
+    "capacity_model",
+    "coverage",
+    "judge_capacity_model",
+    "possible_scenarios",
+    "requests_of",
+    "scenarios_for",
+]
 __path__ = [str(Path(__file__).parents[1] / "scenarios")]
 
 _DEFINED_IN = {
     "SCENARIOS": "table",
     "scenarios_for": "table",
+    "possible_scenarios": "table",
     "coverage": "alerts.coverage",
     "capacity_model": "throughput.capacity_model",
     "judge_capacity_model": "throughput.checks.capacity_model",

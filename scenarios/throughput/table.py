@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 
 from sim.scenario import Capability, Scenario
+from sim.topology.model import Topology
 
 from ..declaring import needing
 from .autoscaling_live import AUTOSCALING_LIVE
@@ -34,3 +36,8 @@ SCENARIOS: tuple[Scenario, ...] = tuple(
         *needing((broker_loss(),), Capability.FAULTS),
     )
 )
+
+
+def added(topology: Topology, served: Collection[str]) -> tuple[Scenario, ...]:  # noqa: ARG001
+    """The load tests of the services that acknowledge a journey's writes, by their keys."""
+    return ()

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from sim.cli.runs.known_scenarios import known_scenarios
+from sim.cli.runs.known_scenarios import scenarios_of_any_run
 from sim.documented.run.workers.process import main
 
 if __name__ == "__main__":
-    main(known_scenarios)
+    main(scenarios_of_any_run)

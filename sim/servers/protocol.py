@@ -11,6 +11,8 @@ from dataclasses import dataclass
 from typing import Any, Protocol
 
 from sim.servers.answers import AccessAnswer
+from sim.servers.discovered.usage import IdSearch, SearchResult
+from sim.servers.endpoint import Endpoint
 from sim.servers.ledger_store import LedgerStore
 from sim.servers.protocols.access_protocol import BrokerAccess, CacheAccess, SqlAccess, StoreAccess
 from sim.servers.protocols.dump_protocol import DumpClient
@@ -223,6 +225,14 @@ class Servers(Protocol):
     def ingress(self) -> IngressServer: ...
     def service(self, name: str) -> ServiceEndpoint:
         """One pod of a service, or of the gateway."""
+        ...
+
+    def endpoint(self, name: str, port: str) -> Endpoint:
+        """Where this process reaches the server's port of that name."""
+        ...
+
+    def search(self, name: str, search: IdSearch) -> SearchResult:
+        """Where a database, a cache or an object store has a journey's ids. It changes nothing."""
         ...
 
     def storage_hosts(self) -> Mapping[str, str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from typing import TypeVar
 
 from sim.topology.model import Gateway, Service, Topology
 from sim.topology.program import Readiness
@@ -12,11 +13,29 @@ REFERENCE = re.compile(r"\$\{([^{}]*)\}")
 """In a value of ``env``. Any other dollar sign is text."""
 SECRET = "secret."  # noqa: S105 - how a reference to one begins
 GATEWAY_KEY = "gateway"
+_Program = TypeVar("_Program", bound=Gateway | Service)
 
 
 def programs(topology: Topology) -> Mapping[str, Gateway | Service]:
     """The gateway and the services, by key."""
     return {GATEWAY_KEY: topology.gateway, **topology.services}
+
+
+def own_programs(topology: Topology) -> Mapping[str, Gateway | Service]:
+    """Those that run an image of the user's, by key."""
+    return {key: program for key, program in programs(topology).items() if program.image or program.build}
+
+
+def with_images(topology: Topology, images: Mapping[str, str]) -> Topology:
+    """The topology in which these Deployments have these images, as ``--image`` gives them."""
+
+    def with_image(program: _Program) -> _Program:
+        return program.model_copy(update={"image": images[program.name]}) if program.name in images else program
+
+    if not images:
+        return topology
+    services = {key: with_image(service) for key, service in topology.services.items()}
+    return topology.model_copy(update={"gateway": with_image(topology.gateway), "services": services})
 
 
 def contract_services(topology: Topology) -> Mapping[str, Service]:

@@ -14,6 +14,8 @@ from sim.documented.servers.certificate_monitor.exporter import WINDOW_END
 from sim.documented.servers.kinds import KINDS
 from sim.documented.topology.plan.access import bucket_users
 from sim.errors import RigError, Unreachable
+from sim.servers.discovered.usage import IdSearch, SearchResult
+from sim.servers.endpoint import Endpoint
 from sim.servers.protocol import CacheServer, ObjectStore, Servers, SqlServer
 from sim.servers.protocols.access_protocol import BrokerAccess, CacheAccess, SqlAccess, StoreAccess
 from sim.servers.protocols.dump_protocol import DumpClient
@@ -200,6 +202,12 @@ class FakeServers:
         if name not in self._clients:
             self._clients[name] = create(server, self._platform.processes)
         return self._clients[name]
+
+    def endpoint(self, name: str, port: str) -> Endpoint:
+        raise RigError(f"The model of {name} has no port {port}.")
+
+    def search(self, name: str, search: IdSearch) -> SearchResult:
+        raise RigError(f"The model of {name} cannot be searched for {search.prefix}.")
 
     def _sole(self, kind: ServerKind) -> str:
         named = self._platform.plan.of_kind(kind)

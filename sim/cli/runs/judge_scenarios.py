@@ -19,7 +19,7 @@ from sim.documented.report.merged import write_merged
 from sim.documented.report.terminal import print_record
 from sim.documented.report.write import PAGE_FILE
 from sim.scenario import Scenario
-from sim.scenarios import scenarios_for
+from sim.scenarios import possible_scenarios
 from sim.support.stored_files import TOPOLOGY_FILE, read_text
 from sim.support.wording import some
 from sim.topology.load import parse_topology
@@ -74,7 +74,7 @@ def judge_scenarios(runs: Sequence[Path], reports: Path | None, *, strict: bool,
 
 
 def _scenarios_of(topology: Topology) -> Iterable[Scenario]:
-    return scenarios_for(topology).values()
+    return possible_scenarios(topology).values()
 
 
 def _unknown_scenarios(run: Path, record: Record, scenarios: Mapping[str, Scenario]) -> list[str]:
@@ -82,13 +82,13 @@ def _unknown_scenarios(run: Path, record: Record, scenarios: Mapping[str, Scenar
     names = [result.name for result in record.scenarios if result.name not in scenarios]
     if not names:
         return []
-    of_its_topology = scenarios_for(parse_topology(read_text(run / TOPOLOGY_FILE), str(run / TOPOLOGY_FILE)))
+    of_its_topology = possible_scenarios(parse_topology(read_text(run / TOPOLOGY_FILE), str(run / TOPOLOGY_FILE)))
     return [name for name in names if name not in of_its_topology]
 
 
 def _merge_shards(shards: Sequence[ShardFolder], scenarios: Mapping[str, Scenario], reports: Path | None) -> Record:
     topology = parse_topology(shards[0].topology, str(shards[0].path / TOPOLOGY_FILE))
-    record = merge(shards, {**scenarios_for(topology), **scenarios})
+    record = merge(shards, {**possible_scenarios(topology), **scenarios})
     return record if reports is None else write_merged(reports, record, shards, topology)
 
 

@@ -43,10 +43,22 @@ def known_scenarios(topology: Topology | None = None) -> Mapping[str, Scenario]:
     Raises BadInput for files that cannot be loaded, and for a name that is taken.
     """
     with loading():
-        from sim.cli.runs.user_scenarios import installed_scenarios, scenarios_in_folders  # noqa: PLC0415
         from sim.scenarios import SCENARIOS, scenarios_for  # noqa: PLC0415 - over a second, which the option does not need
 
-    found = dict(SCENARIOS if topology is None else scenarios_for(topology))
+    return _with_users(SCENARIOS if topology is None else scenarios_for(topology))
+
+
+def scenarios_of_any_run(topology: Topology) -> Mapping[str, Scenario]:
+    """For a process that is told by name what to run: also the scenarios that only the run's options have added."""
+    from sim.scenarios import possible_scenarios  # noqa: PLC0415 - as above
+
+    return _with_users(possible_scenarios(topology))
+
+
+def _with_users(own: Mapping[str, Scenario]) -> Mapping[str, Scenario]:
+    from sim.cli.runs.user_scenarios import installed_scenarios, scenarios_in_folders  # noqa: PLC0415 - as above
+
+    found = dict(own)
     for origin, scenario in (*installed_scenarios(), *scenarios_in_folders(given_folders())):
         if "/" not in scenario.name:
             raise BadInput(f"{origin}: {scenario.name!r} has no group.", next_step=f"call it GROUP/{scenario.name}")

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from sim.documented.checks.corrections import corrections_of, tests_own_policies
 from sim.scenario import Evidence, Scenario
+from sim.topology.programs import programs
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity, Subject
 
@@ -33,8 +34,8 @@ def subject_of(scenario: Scenario, evidence: Evidence, ran: Sequence[ResolvedIma
 
 def _tries_own_image(scenario: Scenario, evidence: Evidence) -> bool:
     """A claim that is named after one service is about that service's image alone; any other about all of them."""
-    topology, topic = evidence.topology, scenario.name.partition("/")[2]
+    topology, topic = evidence.topology, scenario.name.partition("/")[2].removeprefix("service-")
     own = {name.removeprefix(_OWN_IMAGE) for name in evidence.images if name.startswith(_OWN_IMAGE)}
-    if topic in topology.services:
-        return topology.services[topic].name in own
+    if program := programs(topology).get(topic):
+        return program.name in own
     return topic in own if topic == topology.gateway.name else bool(own)

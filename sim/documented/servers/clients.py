@@ -15,7 +15,7 @@ from sim.documented.servers.mysql_cluster.dumping import ClusterDumpClient
 from sim.documented.servers.mysql_cluster.plan import APP as MYSQL_CLUSTER
 from sim.documented.servers.mysql_cluster.plan import ROUTER as MYSQL_ROUTER
 from sim.documented.servers.service import connect as service
-from sim.servers.endpoint import EndpointLookup, Exec, ExecStream, LocalSocket
+from sim.servers.endpoint import Endpoint, EndpointLookup, Exec, ExecStream, LocalSocket
 from sim.servers.settings import ServerSettings
 from sim.topology.plan.model import Plan, ServerKind, ServerSpec
 
@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from sim.documented.servers.rabbitmq.client import RabbitCluster
     from sim.documented.servers.redis.access import RedisAccess
     from sim.documented.servers.traefik.client import TraefikServer
+    from sim.servers.discovered.usage import IdSearch, SearchResult
     from sim.servers.mysql.client import MySqlServer
     from sim.servers.object_store.client import S3Server
     from sim.servers.redis.client import RedisServer
@@ -129,6 +130,16 @@ class LiveServers:
         if server.kind not in {"gateway", "service"}:
             raise KeyError(f"{name} is a {server.kind}, neither a service nor the gateway")
         return service.client(self.connector, server)
+
+    def endpoint(self, name: str, port: str) -> Endpoint:
+        return self.connector.endpoint(name, port)
+
+    def search(self, name: str, search: IdSearch) -> SearchResult:
+        server = self._plan.server(name)
+        search_in = live_of(KINDS[server.kind]).search
+        if search_in is None:
+            raise KeyError(f"{name} is a {server.kind}, which cannot be searched")
+        return search_in(self.connector, server, search)
 
     def storage_hosts(self) -> Mapping[str, str]:
         found: dict[str, str] = {}

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from functools import partial
 
 from sim.clock import Clock
+from sim.servers.discovered.container import Value
+from sim.servers.discovered.login import Credentials, Login
 from sim.servers.endpoint import Endpoint, EndpointLookup, Exec, ExecStream, LocalSocket
 from sim.topology.plan.model import Plan, ServerSpec
 
@@ -30,6 +32,15 @@ class Connector:
     def secret(self, server: ServerSpec, fact: str) -> str:
         """The value of the secret that one of the server's facts names."""
         return self.secrets[server.facts[fact]]
+
+    def login(
+        self, server: ServerSpec, port: str, user: str | None, password: str, database: str | None = None
+    ) -> Login:
+        """An account at one of the server's ports, in the form that a server of any manifests has."""
+        account = Credentials(
+            user=Value(user) if user else None, password=Value(password), database=Value(database) if database else None
+        )
+        return Login(server.name, self.port(server, port), account, self.clock)
 
     def published(self, host: str, port: int) -> Endpoint | None:
         """The local address of a host and port of the pod network; None when no server has that name."""

@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from sim.documented.servers.kind import Kind
     from sim.servers.credentials import Rotator
     from sim.servers.data_parts import DataPart
+    from sim.servers.discovered.usage import IdSearch, SearchResult
     from sim.servers.protocol import Servers
     from sim.servers.settings import ServerSettings
     from sim.topology.model import Topology
@@ -45,6 +46,8 @@ class Live:
     """The settings that a reset compares and restores."""
     data: type[DataPart[Any]] | None = None
     """The data that a reset restores."""
+    search: Callable[[Connector, ServerSpec, IdSearch], SearchResult] | None = None
+    """Finds a journey's ids in its data."""
     rotator: Callable[[Servers, str, str], Rotator] | None = None
     """Changes its credentials."""
 

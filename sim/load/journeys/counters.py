@@ -117,6 +117,8 @@ class ReadCounter:
         """A word such as "done" counts once however often it is there: it says nothing about repeats."""
         if answer.response.status >= HTTPStatus.MULTIPLE_CHOICES:
             return 0
+        if self.request.shows_by_status:
+            return 1
         wanted = self.request.contains or ID
         occurrences = answer.response.text.count(filled(wanted, values))
         return occurrences if PLACEHOLDER.search(wanted) else min(occurrences, 1)

@@ -79,6 +79,8 @@ class Request(Struct, frozen=True, kw_only=True):
             " must have to count as a success.",
         ),
     ] = ""
+    shows_by_status: bool = False
+    """In ``read``: any successful answer shows the write. Only a topology's ``drill`` reads so."""
 
     def __str__(self) -> str:
         """Without the query, which may hold a token."""

@@ -12,6 +12,7 @@ from typing import Any
 from msgspec import Struct
 
 from sim.errors import BadInput
+from sim.support.decoding import decode_text
 
 _ENTRY = re.compile(r"^[ \t]*(\[\[|\{)", re.MULTILINE)
 
@@ -27,6 +28,15 @@ def closest(name: str, known: Collection[str]) -> str | None:
 def suggested(name: str, known: Collection[str]) -> str:
     """Returns the closest of the known names, or else all of them."""
     return closest(name, known) or ", ".join(known)
+
+
+def place_of_text(file: Path, text: str) -> str:
+    """Returns the file and the first line that has this text as a whole name, outside of a comment line."""
+    pattern = re.compile(rf"(?<![\w-]){re.escape(text)}(?![\w-])", re.IGNORECASE)
+    for number, line in enumerate(decode_text(file.read_bytes()).split("\n"), 1):
+        if pattern.search(line) and not line.lstrip().startswith(("#", "name")):
+            return f"{file}:{number}"
+    return str(file)
 
 
 class KeyPath(Struct, frozen=True):

@@ -8,8 +8,11 @@ from sim.documented.servers.mysql.access import MySqlAccess
 from sim.documented.servers.mysql.data import DatabasePart
 from sim.documented.servers.mysql.rotation import MySqlRotator
 from sim.documented.servers.mysql.settings import MySqlSettings
+from sim.servers.discovered.usage import IdSearch, SearchResult
 from sim.servers.mysql.client import MySqlServer
+from sim.servers.mysql.discovered.usage import usage_over
 from sim.servers.mysql.driver import SocketAdmin
+from sim.servers.mysql.ledger import connect_as_root_if_possible
 from sim.topology.plan.model import ServerSpec
 
 
@@ -41,4 +44,11 @@ def settings(stack: Connector, server: ServerSpec) -> MySqlSettings:
     return MySqlSettings(SocketAdmin(server.name, password, stack.execute, stack.local_socket))
 
 
-LIVE = Live(client=client, access=access, settings=settings, data=DatabasePart, rotator=MySqlRotator)
+def search(stack: Connector, server: ServerSpec, ids: IdSearch) -> SearchResult:
+    login = stack.login(
+        server, "mysql", server.facts["user"], stack.secret(server, "password_secret"), server.facts["schema"]
+    )
+    return usage_over(connect_as_root_if_possible).search(login, ids)
+
+
+LIVE = Live(client=client, access=access, settings=settings, data=DatabasePart, search=search, rotator=MySqlRotator)

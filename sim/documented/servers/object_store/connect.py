@@ -10,7 +10,9 @@ from sim.documented.servers.object_store.data import ObjectsPart
 from sim.documented.servers.object_store.rotation import S3Rotator
 from sim.documented.servers.object_store.setup import set_up_buckets, set_up_users
 from sim.documented.topology.plan.access import bucket_users
+from sim.servers.discovered.usage import IdSearch, SearchResult
 from sim.servers.object_store.client import S3Server
+from sim.servers.object_store.discovered.usage import USAGE
 from sim.topology.model import Topology
 from sim.topology.plan.model import ServerSpec
 
@@ -40,4 +42,9 @@ def set_up(stack: Connector, server: ServerSpec, topology: Topology) -> None:
         set_up_users(store, bucket_users(topology), stack.secrets.__getitem__)
 
 
-LIVE = Live(client=client, access=access, set_up=set_up, data=ObjectsPart, rotator=S3Rotator)
+def search(stack: Connector, server: ServerSpec, ids: IdSearch) -> SearchResult:
+    keys = stack.secret(server, "access_key_secret"), stack.secret(server, "secret_key_secret")
+    return USAGE.search(stack.login(server, "s3", *keys), ids)
+
+
+LIVE = Live(client=client, access=access, set_up=set_up, data=ObjectsPart, search=search, rotator=S3Rotator)

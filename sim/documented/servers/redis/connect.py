@@ -10,7 +10,9 @@ from sim.documented.servers.redis.access import RedisAccess
 from sim.documented.servers.redis.data import CachePart
 from sim.documented.servers.redis.rotation import RedisRotator
 from sim.documented.servers.redis.settings import RedisSettings
+from sim.servers.discovered.usage import IdSearch, SearchResult
 from sim.servers.redis.client import RedisServer
+from sim.servers.redis.discovered.search import search_keys
 from sim.topology.plan.model import ServerSpec
 
 
@@ -31,4 +33,8 @@ def settings(stack: Connector, server: ServerSpec) -> RedisSettings:
     return RedisSettings(access(stack, server).administer)
 
 
-LIVE = Live(client=client, access=access, settings=settings, data=CachePart, rotator=RedisRotator)
+def search(stack: Connector, server: ServerSpec, ids: IdSearch) -> SearchResult:
+    return search_keys(stack.login(server, "redis", None, stack.secret(server, "password_secret")), ids)
+
+
+LIVE = Live(client=client, access=access, settings=settings, data=CachePart, search=search, rotator=RedisRotator)

@@ -43,8 +43,7 @@ _COMMAND_INTERVAL_S = 10.0
 
 def given_images(topology: Topology) -> Mapping[str, str]:
     """Deployment → real image, for those that have one in the topology. One that is built is named after it."""
-    owners = programs.programs(topology).values()
-    return {owner.name: owner.image or f"{owner.name}:latest" for owner in owners if owner.image or owner.build}
+    return {owner.name: owner.image or f"{owner.name}:latest" for owner in programs.own_programs(topology).values()}
 
 
 def plan_gateway(draft: PlanDraft) -> tuple[ServerSpec, ...]:
