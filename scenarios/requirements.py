@@ -7,16 +7,13 @@ Server kinds are listed in ``Scenario.needs`` instead, and the services that a j
 from __future__ import annotations
 
 import fnmatch
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
-from sim.not_checked import NotChecked
 from sim.scenario import Scenario
 from sim.services.alert_sink.memory import USED
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
 from sim.topology.model import Topology
-from sim.topology.plan.model import ServerKind
-from sim.topology.programs import GATEWAY_KEY, programs
 from sim.topology.requirements import (
     Requirement,
     alert,
@@ -33,6 +30,8 @@ from sim.topology.requirements import (
     uses_cache,
 )
 
+from .calls import matches
+
 _CHECKOUT = ("auth", "products", "baskets", "addresses", "orders", "deliveries")
 """The services involved from a customer's registration to a confirmed order."""
 _MAJORITY = broker_nodes(3)
@@ -46,6 +45,7 @@ REQUIREMENTS: Mapping[str, tuple[Requirement, ...]] = {
     "isolation/customers": (own_bucket("sav"), *services(*_CHECKOUT)),
     "isolation/tokens-*": services("auth"),
     "isolation/routes-internal": services("auth", "websites"),
+    "edge/ban-passwords": services("auth"),
     "alerts/at-once": (alert("HighMemoryUsage", USED),),
     "alerts/broker-backlog": (alert("RabbitMQBacklog"),),
     "alerts/crash-loop": (alert("CrashLoop"),),
@@ -76,7 +76,7 @@ REQUIREMENTS: Mapping[str, tuple[Requirement, ...]] = {
     ),
     "secrets/rotation": services(*_CHECKOUT),
     "secrets/rotation-shared": (own_bucket("products"), uses_cache("products"), *services(*_CHECKOUT)),
-    "secrets/rotation-without-grace": (own_bucket("products"), uses_cache("products")),
+    "secrets/rotation-without-grace": (own_bucket("products"), uses_cache("products"), *services("auth")),
     "secrets/wide-policy": (databases(1),),
     "secrets/store-away": services(*_CHECKOUT),
     "throughput/broker-loss": (_MAJORITY, *services(*_CHECKOUT)),
@@ -115,79 +115,22 @@ WITH_WHATEVER_IS_THERE = (
 )
 """These scenarios apply to whatever servers there are."""
 
-_WITH_ANY_PROGRAM = (
-    "isolation/*-edges",
-    "isolation/*-under-policies",
-    "isolation/mutations-*",
-    "failover/drain-budget",
-    "isolation/service-*",
-    "failover/service-*",
-    "throughput/service-*",
-)
-"""These call no route of the gateway or of a service."""
-_WITH_NAMED_SERVICES = ("contract/*", "edge/*", "platform/*", "isolation/customers")
-"""These call only the services that they require, but for those of ``_WITH_EVERY_SERVICE``."""
-_WITH_EVERY_SERVICE = (
-    "platform/replicas",
-    "platform/*messages*",
-    "platform/gateway-errors",
-    "platform/service-trouble",
-)
-_OF_THE_STAND_INS = ("contract/*", "platform/*", "limits/services", "throughput/capacity-model")
-"""These test the stand-ins' own code or costs. Any other that calls them tests a promise of the platform."""
-
 _OF_THE_WHOLE_STACK = ("conformance/prometheus-scrape-settings", "isolation/tokens-roles", "isolation/mutations")
 """These scenarios cannot tell a server that was never started from one that is wrong."""
 
 
-def fitted(
-    scenarios: Mapping[str, Scenario], topology: Topology, with_journey: Collection[str]
-) -> Mapping[str, Scenario]:
-    """Adapt the scenarios of ``WITH_WHATEVER_IS_THERE`` to a topology.
+def with_its_servers(scenario: Scenario, topology: Topology) -> Scenario:
+    """Adapts a scenario of ``WITH_WHATEVER_IS_THERE`` to a topology.
 
-    They need every kind listed under ``servers``, and no Redis, Jaeger or log agent if the topology has none.
+    It needs every kind listed under ``servers``, and no Redis, Jaeger or log agent if the topology has none.
     """
+    if not matches(scenario.name, WITH_WHATEVER_IS_THERE):
+        return scenario
     absent = {"jaeger", "log-agent"} - topology.servers.keys()
     if topology.cache is None:
         absent.add("redis")
-
-    def kinds(needs: tuple[ServerKind, ...]) -> tuple[ServerKind, ...]:
-        return tuple(dict.fromkeys((*(kind for kind in needs if kind not in absent), *topology.servers)))
-
-    return {
-        name: replace(scenario, needs=kinds(scenario.needs))
-        if _matches(name, WITH_WHATEVER_IS_THERE)
-        else _needing_the_contract(scenario, topology)
-        for name, scenario in scenarios.items()
-    }
-
-
-def _needing_the_contract(scenario: Scenario, topology: Topology) -> Scenario:
-    """Adds an unmet requirement for each program that the scenario would call, and that does not keep the contract."""
-    own = {key: program for key, program in programs(topology).items() if not program.keeps_contract}
-    if not own or _matches(scenario.name, _WITH_ANY_PROGRAM):
-        return scenario
-    called = {GATEWAY_KEY} & set(scenario.needs)
-    if "service" in scenario.needs:
-        required = {one.what for one in scenario.requires}
-        named = _matches(scenario.name, _WITH_NAMED_SERVICES) and not _matches(scenario.name, _WITH_EVERY_SERVICE)
-        called |= {key for key in topology.services if not named or services(key)[0].what in required}
-    not_checked = NotChecked.STAND_IN_REPLACED if _matches(scenario.name, _OF_THE_STAND_INS) else None
-    lacking = [
-        Requirement(
-            f"the services' contract at {program.name} (transport: {program.reached_by})",
-            lambda _: False,
-            not_checked=not_checked,
-            remedy="implement the contract there (sim docs contract)",
-        )
-        for key, program in own.items()
-        if key in called
-    ]
-    return replace(scenario, requires=(*scenario.requires, *lacking))
-
-
-def _matches(name: str, patterns: Iterable[str]) -> bool:
-    return any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns)
+    present = [kind for kind in scenario.needs if kind not in absent]
+    return replace(scenario, needs=tuple(dict.fromkeys((*present, *topology.servers))))
 
 
 def with_requirements(scenarios: Iterable[Scenario]) -> Iterable[Scenario]:

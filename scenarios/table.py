@@ -11,6 +11,7 @@ from sim.topology.programs import programs
 
 from .alerts import table as alerts
 from .as_written import table as as_written
+from .calls import on_stand_ins, with_users_services
 from .conformance import table as conformance
 from .contract import table as contract
 from .corrections import with_corrections
@@ -27,14 +28,14 @@ from .observability import table as observability
 from .platform import table as platform
 from .promises import with_promises
 from .recovery import table as recovery
-from .requirements import fitted, with_requirements
+from .requirements import with_its_servers, with_requirements
 from .secrets import table as secrets
 from .subjects import with_subject
 from .throughput import table as throughput
 
 # Scenarios that only observe come first, then those that inject faults, and load tests last.
 SCENARIOS: Mapping[str, Scenario] = {
-    scenario.name: with_duration(with_effect(with_promises(with_corrections(with_subject(scenario)))))
+    scenario.name: with_duration(with_effect(with_promises(with_corrections(with_subject(on_stand_ins(scenario))))))
     for scenario in with_requirements(
         (
             *conformance.SCENARIOS,
@@ -80,4 +81,7 @@ def _table(
         found.append(service_failover.scenario(topology, key, has_journey=key in with_journey))
     groups = list(dict.fromkeys(scenario.group for scenario in SCENARIOS.values()))
     found.sort(key=lambda scenario: groups.index(scenario.group))
-    return fitted({scenario.name: scenario for scenario in found}, topology, with_journey)
+    return {
+        scenario.name: with_users_services(with_its_servers(scenario, topology), topology, with_journey)
+        for scenario in found
+    }

@@ -69,6 +69,20 @@ class NotReady(SimError):  # noqa: N818 - the Kubernetes term
         self.state = state
 
 
+class MigrationFailed(RigError):  # noqa: N818 - as NotReady
+    """The migration that runs before ``server`` has not succeeded."""
+
+    def __init__(self, server: str, what: str, *, evidence: str = "", next_step: str = "") -> None:
+        super().__init__(what, evidence=evidence, next_step=next_step)
+        self.server = server
+
+
+class ServiceFailed(SimError):  # noqa: N818 - a verdict, not an error of sim
+    """A service of the user's has failed before any scenario could run."""
+
+    exit_code = EXIT_PLATFORM_FAILED
+
+
 class Unreachable(SimError):  # noqa: N818 - more an observation than an error
     """No answer from a server: refused, reset, timed out. Evidence that it is down, never that it is blocked."""
 

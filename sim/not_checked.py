@@ -38,6 +38,7 @@ class NotChecked(StrEnum):
     NOT_IN_TOPOLOGY = "not-in-topology"
     NO_CONTRADICTION = "no-contradiction"
     STAND_IN_REPLACED = "stand-in-replaced"
+    OTHER_ROUTES = "other-routes"
     NOT_ON_BACKEND = "not-on-backend"
     SERVICES_ON_CLUSTER = "services-on-cluster"
     NO_TRIGGER = "no-trigger"
@@ -104,6 +105,11 @@ REASONS = {
     NotChecked.NO_CONTRADICTION: Reason(Ground.DOES_NOT_APPLY, "The topology is free of the contradiction it shows."),
     NotChecked.STAND_IN_REPLACED: Reason(
         Ground.DOES_NOT_APPLY, "It tests only sim's stand-in for a service that your own program replaces."
+    ),
+    NotChecked.OTHER_ROUTES: Reason(
+        Ground.LIMIT,
+        "sim's customers cannot shop through a service of yours with other routes. Its journeys are drilled and "
+        "loaded instead.",
     ),
     NotChecked.NOT_ON_BACKEND: Reason(Ground.LIMIT, "sim cannot run it on this backend."),
     NotChecked.SERVICES_ON_CLUSTER: Reason(

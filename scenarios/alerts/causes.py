@@ -42,7 +42,7 @@ def _backlog(context: ScenarioContext) -> Handle:
 @contextmanager
 def _crash_loop(context: ScenarioContext) -> Iterator[bool]:
     """A service's pod dies right after each start, or, if the rule uses only start times, once these were scraped."""
-    pod = context.rng.choice(context.plan.of_kind("service"))
+    pod = context.rng.choice([pod for pod in context.plan.of_kind("service") if pod.keeps_contract])
     rule = next(rule for rule in context.topology.monitoring.prometheus.rules if rule.name == CRASH_LOOP.alert)
     crash = crash_at_start if RESTARTS in rule.expr else _crash_after_scrape
     with crash(context, pod) as effective:

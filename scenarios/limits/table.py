@@ -16,7 +16,10 @@ from .trials import LimitTrial, try_all, try_alone
 
 def _scenario(name: str, claim: str, section: str, *kinds: ServerKind, needs: Sequence[ServerKind] = ()) -> Scenario:
     def run(context: ScenarioContext) -> None:
-        try_all(context, [trial for kind in kinds for trial in _trials(context, context.plan.of_kind(kind))])
+        trials: list[LimitTrial] = []
+        for kind in kinds:
+            trials += _trials(context, [server for server in context.plan.of_kind(kind) if server.keeps_contract])
+        try_all(context, trials)
 
     return Scenario(
         name=f"limits/{name}",

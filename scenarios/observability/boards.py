@@ -17,6 +17,7 @@ from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.monitoring_protocol import MetricsServer
 from sim.support.waiting import poll
+from sim.topology.programs import contract_services
 
 from .checks.boards import CONTROL, judge_boards
 
@@ -73,7 +74,7 @@ def _misspelt(panel: Panel) -> Panel:
 
 def _ask_every_service(context: ScenarioContext) -> None:
     gateway = context.servers.gateway()
-    for key in context.topology.services:
+    for key in contract_services(context.topology):
         gateway.request("GET", f"/api/{key}/ping")
 
 

@@ -142,7 +142,7 @@ def _window(context: ScenarioContext, phase: str, pair: int) -> None:
 
 def _ping(context: ScenarioContext, trace_id: str, parent: str) -> tuple[float, bool]:
     """The lightest request that passes the gateway, the broker and a service."""
-    running = {server.app for server in context.plan.of_kind("service")}
+    running = {server.app for server in context.plan.of_kind("service") if server.keeps_contract}
     service = next(key for key, documented in context.topology.services.items() if documented.name in running)
     headers = {"traceparent": f"00-{trace_id}-{parent}-01", "X-Forwarded-For": address(context)}
     reply = context.servers.gateway().request("GET", f"/api/{service}/ping", headers=headers)

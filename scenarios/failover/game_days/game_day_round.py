@@ -126,9 +126,8 @@ class Targets:
             return Partition(side, others)
 
         def kill_pod() -> Fault:
-            pod = context.rng.choice(
-                [s.name for s in (*context.plan.of_kind("service"), *context.plan.of_kind("gateway"))]
-            )
+            pods = (*context.plan.of_kind("service"), *context.plan.of_kind("gateway"))
+            pod = context.rng.choice([server.name for server in pods if server.keeps_contract])
             endpoint = context.servers.service(pod)
             return Kill(pod, lambda: endpoint.health("ready").accepted, self.restart_deadline_s)
 

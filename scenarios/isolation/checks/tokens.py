@@ -10,6 +10,7 @@ from sim.services.contract.access import ROLES
 from sim.services.contract.route import INTERNAL, PUBLIC, SIGNED_IN, Route
 from sim.services.gateway.published import own_routes
 from sim.topology.model import Topology
+from sim.topology.programs import contract_services
 
 from .access import Access, AccessQuestion, ResponseCodes
 
@@ -33,8 +34,8 @@ PUBLISHED = ResponseCodes((_SERVED - {"404"}) | {"401", "403"}, frozenset({"404"
 
 
 def routes(topology: Topology) -> tuple[Route, ...]:
-    """Every route of the contract whose service the topology has."""
-    return tuple(route for key in topology.services for route in own_routes(key))
+    """Every route of the contract whose service the topology has, and keeps the contract."""
+    return tuple(route for key in contract_services(topology) for route in own_routes(key))
 
 
 def path(route: Route) -> str:

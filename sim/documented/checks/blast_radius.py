@@ -23,6 +23,7 @@ from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
 from sim.services.contract.shop import ASKS
 from sim.topology.model import Topology
+from sim.topology.programs import contract_services
 from sim.verdict import Verdict
 
 KINDS: Mapping[str, str] = {
@@ -40,8 +41,8 @@ KINDS: Mapping[str, str] = {
 
 
 def probed_services(topology: Topology) -> Mapping[str, str]:
-    """The requests whose service is in the topology."""
-    return {kind: path for kind, path in KINDS.items() if kind in topology.services}
+    """The requests whose service is in the topology, and keeps the contract."""
+    return {kind: path for kind, path in KINDS.items() if kind in contract_services(topology)}
 
 
 @dataclass(frozen=True, slots=True)

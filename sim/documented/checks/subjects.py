@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from sim.documented.checks.corrections import corrections_of, tests_own_policies
 from sim.scenario import Evidence, Scenario
-from sim.topology.programs import programs
+from sim.topology.programs import GATEWAY_KEY, programs
 from sim.topology.resolved_image import ResolvedImage
 from sim.verdict import Fidelity, Subject
 
@@ -33,9 +33,15 @@ def subject_of(scenario: Scenario, evidence: Evidence, ran: Sequence[ResolvedIma
 
 
 def _tries_own_image(scenario: Scenario, evidence: Evidence) -> bool:
-    """A claim that is named after one service is about that service's image alone; any other about all of them."""
-    topology, topic = evidence.topology, scenario.name.partition("/")[2].removeprefix("service-")
-    own = {name.removeprefix(_OWN_IMAGE) for name in evidence.images if name.startswith(_OWN_IMAGE)}
-    if program := programs(topology).get(topic):
-        return program.name in own
-    return topic in own if topic == topology.gateway.name else bool(own)
+    """A claim that is named after one service is about that service's image alone.
+
+    Any other is about those that keep the contract: the gateway, and the services that it names beside the login.
+    """
+    everyone, topic = programs(evidence.topology), scenario.name.partition("/")[2].removeprefix("service-")
+    own = {key for key, program in everyone.items() if f"{_OWN_IMAGE}{program.name}" in evidence.images}
+    for key, program in everyone.items():
+        if topic in {key, program.name}:
+            return key in own
+    named = {requirement.key.removeprefix("services.") for requirement in scenario.requires if requirement.key}
+    called = {GATEWAY_KEY, *named} if named - {"auth"} else everyone.keys()
+    return any(everyone[key].keeps_contract for key in own & called)

@@ -25,6 +25,7 @@ from sim.documented.report.charts.chart import Chart
 from sim.documented.report.charts.scenario_charts import charts, with_expected_errors
 from sim.documented.report.failed_requests import failure_views
 from sim.documented.report.overview import tiles
+from sim.documented.report.own_services import service_answers
 from sim.documented.report.pages import PAGES
 from sim.documented.report.resets import resets
 from sim.documented.report.summary import (
@@ -122,6 +123,7 @@ def render_html(
         tally=count(record),
         is_corrected=is_corrected(record),
         corrections_text=corrections_text,
+        services=service_answers(record) if len(record.scenarios) > _HEADLINES else (),
         answers=answers(record) if len(record.scenarios) > _HEADLINES else (),
         changes=by_damage,
         rendered_changes=rendered_changes(by_damage),

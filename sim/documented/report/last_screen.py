@@ -17,12 +17,22 @@ _DAMAGE_COLUMNS = 15
 
 def answer_lines(answers: Sequence[GroupAnswer], width: int) -> Iterator[Text]:
     for answer in answers:
-        question = answer.group.capitalize().ljust(_QUESTION_COLUMNS)
-        # Not every terminal has the narrow space between thousands.
-        summary = answer.summary.replace("\N{NARROW NO-BREAK SPACE}", ",")
-        yield Text.assemble((question, "bold"), (answer.verdict, STATUS_STYLES[answer.verdict]), f"  {summary}")
-        for line in packed(answer.figures, ",", width - _QUESTION_COLUMNS):
-            yield Text(" " * _QUESTION_COLUMNS + line)
+        yield from _lines_of(answer, answer.group.capitalize().ljust(_QUESTION_COLUMNS), width)
+
+
+def service_lines(answers: Sequence[GroupAnswer], width: int) -> Iterator[Text]:
+    yield Text("Your services", style="bold")
+    columns = max(_QUESTION_COLUMNS, *(len(answer.group) + 3 for answer in answers))
+    for answer in answers:
+        yield from _lines_of(answer, f"  {one_line(answer.group)}".ljust(columns), width)
+
+
+def _lines_of(answer: GroupAnswer, heading: str, width: int) -> Iterator[Text]:
+    # Not every terminal has the narrow space between thousands.
+    summary = answer.summary.replace("\N{NARROW NO-BREAK SPACE}", ",")
+    yield Text.assemble((heading, "bold"), (answer.verdict, STATUS_STYLES[answer.verdict]), f"  {summary}")
+    for line in packed(answer.figures, ",", width - len(heading)):
+        yield Text(" " * len(heading) + line)
 
 
 def change_lines(by_damage: Mapping[str, Sequence[ProposedChange]], width: int, *, brief: bool) -> Iterator[Text]:

@@ -259,9 +259,12 @@ def rerun_command(record: Record, result: ScenarioResult) -> str:
 
 
 def not_passed(record: Record) -> tuple[ScenarioResult, ...]:
-    """The scenarios that prevent a PASS: first those that failed, then the unknown ones that count."""
+    """The scenarios that prevent a PASS: first those that failed, then the unknown ones that count.
+
+    Among each, those about the user's own files and images are first.
+    """
     bad = [r for r in record.scenarios if r.verdict is not Status.PASS and counts(r, strict=record.strict)]
-    return tuple(sorted(bad, key=lambda r: r.verdict is not Status.FAIL))
+    return tuple(sorted(bad, key=lambda r: (r.verdict is not Status.FAIL, r.about is not Subject.YOURS)))
 
 
 def not_provable(record: Record) -> tuple[ScenarioResult, ...]:

@@ -19,7 +19,8 @@ from sim import acceptance
 from sim.documented.record import Record, ScenarioResult
 from sim.documented.report.answers import answers, answers_everything, changes
 from sim.documented.report.key_number import key_number
-from sim.documented.report.last_screen import STATUS_STYLES, answer_lines, change_lines, packed
+from sim.documented.report.last_screen import STATUS_STYLES, answer_lines, change_lines, packed, service_lines
+from sim.documented.report.own_services import service_answers
 from sim.documented.report.summary import (
     KNOWN,
     SUBJECT_WORDS,
@@ -162,10 +163,18 @@ def _print_summary(console: Console, record: Record) -> None:
     if subjects := by_subject(record):
         _listed(console, "Results about", [f"{SUBJECT_WORDS[one]}: {len(found)}" for one, found in subjects.items()])
     lines: list[Text] = []
-    if (answered := answers(record)) and (len(record.scenarios) > _FEW or answers_everything(record)):
+    is_summarised = len(record.scenarios) > _FEW or answers_everything(record)
+    if is_summarised and (services := service_answers(record)):
+        lines += [Text(), *service_lines(services, console.width)]
+    if is_summarised and (answered := answers(record)):
         lines += [Text(), *answer_lines(answered, console.width)]
     if by_damage := changes(record):
-        lines += [Text(), *change_lines(by_damage, console.width, brief=record.verdict is not Status.PASS)]
+        lines += [
+            Text(),
+            *change_lines(
+                by_damage, console.width, brief=record.verdict is not Status.PASS or bool(service_answers(record))
+            ),
+        ]
     for line in lines:
         line.plain = _fit(console, line.plain)
         _wrapped(console, line, indent=0)

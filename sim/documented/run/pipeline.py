@@ -17,6 +17,7 @@ from pathlib import Path
 from sim.documented.backends.interface import Backend
 from sim.documented.backends.preparing import StackOptions
 from sim.documented.backends.table import BACKENDS
+from sim.documented.journeys.declared import journeys_left_to_manifests
 from sim.documented.record import BrokenPromise, LeftOut, Record, Shard
 from sim.documented.report.write import PAGE_FILE
 from sim.documented.run.batches import Batch, Division, divide
@@ -37,6 +38,7 @@ from sim.support.shard_choice import ShardChoice
 from sim.support.wording import Say
 from sim.topology.load import TopologyFile, read_topology_file
 from sim.topology.model import Topology
+from sim.topology.programs import with_images
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +104,10 @@ def selection_for(request: RunRequest, say: Say) -> Selection:
     running = backend.find(request.stack, topology_path, say) if request.reuse else None
     file = running.file if running else read_topology_file(topology_path, say)
 
-    chosen, not_essential = _choose(request, file.topology)
+    with_users_images = with_images(file.topology, running.plan.users_images if running else request.options.images)
+    chosen, not_essential = _choose(request, with_users_images)
+    if for_manifests := journeys_left_to_manifests(file.topology):
+        say(f"left to sim verify, since they name nothing in the topology: the journeys {', '.join(for_manifests)}")
     places = places_for(backend, file, request.options, running)
     assigned, without_place = assign(chosen, places)
     broken = broken_promises(file.topology, chosen, without_place, request.accepted, whole=request.whole)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 
@@ -19,6 +19,7 @@ from sim.documented.record import Record
 from sim.documented.report.write import PAGE_FILE
 from sim.documented.run.batches import Batch
 from sim.documented.run.execution import Output, Run, StackResult
+from sim.documented.run.own_starts import failing_for_users_services
 from sim.documented.run.verdict_feed import VerdictFeed
 from sim.documented.run.workers.coordinator import Coordinator
 from sim.documented.run.workers.messages import Assignment
@@ -113,7 +114,9 @@ class Scheduler:
             self._run_in_workers(run, batch, requests)
             return
         began_s = time.monotonic()
-        with backend.start(requests[0], self.output.startup, self.output.say) as new:
+        with ExitStack() as running:
+            with failing_for_users_services(requests[0].planned):
+                new = running.enter_context(backend.start(requests[0], self.output.startup, self.output.say))
             self._add_durations({"up_s": time.monotonic() - began_s})
             self._observe(run, batch, new)
 

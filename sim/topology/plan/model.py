@@ -212,6 +212,11 @@ class Plan:
         """The servers that have an address of their own: all but sidecars."""
         return tuple(server for server in self.servers if not server.sidecar_of)
 
+    @property
+    def users_images(self) -> dict[str, str]:
+        """Deployment → its image, for the gateway and the services that run the user's own."""
+        return {one.app: one.image.reference for one in self.servers if one.image.component == f"service:{one.app}"}
+
     def server(self, name: str) -> ServerSpec:
         """Raises KeyError when the plan has no such server."""
         for server in self.servers:

@@ -13,7 +13,7 @@ from docker.errors import DockerException
 from sim.documented.containers.pod.pod_containers import PodContainers
 from sim.engine import labels
 from sim.engine.output.log_excerpt import log_excerpt
-from sim.errors import RigError
+from sim.errors import MigrationFailed
 from sim.topology.plan.model import ServerSpec
 
 _POLL_S = 0.2
@@ -21,7 +21,7 @@ _LOG_LINES = 300
 
 
 def migrate(containers: PodContainers, server: ServerSpec, cancelled: Event) -> None:
-    """Does nothing for a server without a migration. Raises RigError with its output, DockerException."""
+    """Does nothing for a server without a migration. Raises MigrationFailed with its output, DockerException."""
     if server.program is None or not server.program.migration:
         return
     command = server.program.migration
@@ -47,8 +47,9 @@ def migrate(containers: PodContainers, server: ServerSpec, cancelled: Event) -> 
             container.remove(force=True, v=True)
 
 
-def _failed(server: ServerSpec, command: tuple[str, ...], how: str, output: str) -> RigError:
-    return RigError(
+def _failed(server: ServerSpec, command: tuple[str, ...], how: str, output: str) -> MigrationFailed:
+    return MigrationFailed(
+        server.name,
         f"The migration of {server.app} ({shlex.join(command)}) {how}.",
         evidence=output,
         next_step="correct it, or its `migration` in the topology; `migration: []` skips it",

@@ -14,7 +14,7 @@ from sim.documented.containers.startup import Phase
 from sim.documented.record import ScenarioResult
 from sim.documented.run.live_verdict import LiveVerdict
 from sim.engine.host_facts import Host
-from sim.errors import EXIT_BAD_INPUT, BadInput, RigError, SimError
+from sim.errors import EXIT_BAD_INPUT, EXIT_PLATFORM_FAILED, BadInput, RigError, ServiceFailed, SimError
 from sim.stacks.server_rows import ServerRow, StartupSpan
 from sim.topology.plan.model import Plan
 
@@ -112,7 +112,7 @@ class CommandFailed:
         return cls(error.exit_code, error.what, error.evidence, error.next_step)
 
     def error(self) -> SimError:
-        kind = BadInput if self.exit_code == EXIT_BAD_INPUT else RigError
+        kind = {EXIT_BAD_INPUT: BadInput, EXIT_PLATFORM_FAILED: ServiceFailed}.get(self.exit_code, RigError)
         return kind(self.what, evidence=self.evidence, next_step=self.next_step)
 
 

@@ -25,6 +25,7 @@ from sim.documented.containers.startup import Phase
 from sim.documented.record import ScenarioResult
 from sim.documented.run.attempts import images_of
 from sim.documented.run.execution import result_of
+from sim.documented.run.own_starts import failing_for_users_services
 from sim.documented.run.scenario_runner import ScenarioRunner
 from sim.documented.run.session import StackSession
 from sim.documented.run.workers.messages import (
@@ -109,7 +110,7 @@ def serve(table: Table, commands: BinaryIO, answers: BinaryIO, interruption: Int
         return
     try:
         with ExitStack() as life:
-            with interruption.window():
+            with interruption.window(), failing_for_users_services(assignment.request.planned):
                 starting = assignment.backend.start(assignment.request, lambda _: nullcontext(_Progress(send)), print)
                 new = life.enter_context(starting)
             send(Started(new.stack.plan, dict(new.stack.secrets), new.stack.machine(), new.stack.timeline()))
