@@ -144,8 +144,7 @@ class Service(Program):
     )
     drill: ServiceDrill | None = Field(
         default=None,
-        description="Adds the drill `failover/service-<key>`, which kills its database and its queue's leader during"
-        " writes.",
+        description="A journey of one write and one read, through the gateway. `journeys` in `sim.toml` can do more.",
     )
     tracing: bool = Field(
         default=False,

@@ -59,7 +59,7 @@ class DrillWrite(Frozen):
 
 
 class ServiceDrill(Frozen):
-    """The requests of the drill ``failover/service-<key>``."""
+    """The requests of a journey through one service."""
 
     write: DrillWrite = Field(
         description="The request that stores an entry. After a 2xx response, the entry must never be lost."

@@ -145,10 +145,31 @@ def test_public_attachments_fail_and_claim_no_correction(policy: str, code: int,
     assert any(one.contradiction == "C3" for one in _record().departures) is bool(corrections)
 
 
-def test_an_own_service_leaves_promises_open_but_not_the_tests_of_its_stand_in() -> None:
+def test_an_own_service_leaves_open_only_what_calls_it_and_no_journey_replaces() -> None:
+    products = _OWN_SERVICE.replace("contacts", "products")
     assert _run(*_topology(_OWN_SERVICE), _QUICK, "contract/contact?").exit_code == 0
-    assert _run(*_topology(_OWN_SERVICE), _QUICK, "failover/shop-gatewa?").exit_code == 3
     assert _run(*_topology(_OWN_SERVICE), _QUICK, "failover/service-*").exit_code == 3
+    assert _run(*_topology(products), _QUICK, "failover/shop-gatewa?").exit_code == 3
+    Path("sim.toml").write_text('[[journeys]]\nname = "a"\nwrite = {url = "http://products/new", body = "{id}"}')
+    assert _run(*_topology(products), _QUICK, "failover/shop-gatewa?").exit_code == 0
+    assert _run(*_topology(products), _QUICK, "failover/shop-gateway").exit_code == 3
+    assert _run(*_topology(products), _QUICK, "secrets/store-awa?").exit_code == 3
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        *("isolation/tokens-roles", "isolation/routes-internal", "alerts/crash-loop", "observability/tracing-delay"),
+        *("observability/boards", "failover/shop-gateway", "secrets/environment", "secrets/sync", "limits/services"),
+        "throughput/checkouts",
+    ],
+)
+def test_a_scenario_runs_beside_services_that_it_need_not_call(name: str) -> None:
+    other_routes = {"image": "own", "transport": "http", "httpPort": 8000}
+    services = dict.fromkeys(("contacts", "questions", "sav"), other_routes)
+    _run(*_topology(f"services: {json.dumps(services)}"), name)
+    (result,) = _record().scenarios
+    assert result.verdict == "PASS" or result.beyond_fidelity, result.reason
 
 
 def test_an_unknown_result_can_be_accepted() -> None:

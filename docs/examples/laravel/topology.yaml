@@ -13,9 +13,3 @@ services:
       MINIO_BUCKET: ${AWS_BUCKET}
     queues: [products.publishing]
     declaresQueues: true
-    drill:
-      write:
-        path: /api/products
-        body: '{"sku": "${id}", "name": "Teapot", "price_cents": 1900}'
-      read: /api/products/${id}
-      processed: '"state":"published"'

@@ -80,4 +80,4 @@ class Hosts:
             return GATEWAY_KEY
         routes = [f"/api/{known}" for known in self._topology.services]
         route = f"/{prefix}/{key}".rstrip("/")
-        raise UnknownNameError(f"the gateway has no route {route or '/'}", route, suggested(route, routes))
+        raise UnknownNameError(f"the gateway has no route {route or '/'}", route.lstrip("/"), suggested(route, routes))

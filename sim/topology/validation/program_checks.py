@@ -33,7 +33,7 @@ def program_findings(topology: Topology) -> Iterator[TopologyFinding]:
         yield from _variables(topology, key, program, root)
         yield from _broker(topology, program, root)
         if isinstance(program, Service) and program.drill:
-            yield from _drill(program, program.drill, (*root, "drill"))
+            yield from _drill(program.drill, (*root, "drill"))
 
 
 def referable_names(topology: Topology, key: str, program: Gateway | Service) -> set[str]:
@@ -145,12 +145,8 @@ def _broker(topology: Topology, program: Gateway | Service, root: Path) -> Itera
             yield TopologyFinding(found.path, f"{found.message} (nobody declares it: see 'declaresQueues')")
 
 
-def _drill(service: Service, drill: ServiceDrill, root: Path) -> Iterator[TopologyFinding]:
+def _drill(drill: ServiceDrill, root: Path) -> Iterator[TopologyFinding]:
     if ENTRY_ID not in drill.write.path + drill.write.body:
         yield TopologyFinding((*root, "write"), f"expected {ENTRY_ID} in its path or body", at_key=True)
     if ENTRY_ID not in drill.read:
         yield TopologyFinding((*root, "read"), f"expected a path with {ENTRY_ID}, found {shown(drill.read)}")
-    if not service.database and not service.named_queues:
-        yield TopologyFinding(
-            root, "expected a service with a 'database' or 'queues': the drill kills those", at_key=True
-        )

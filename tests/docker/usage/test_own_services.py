@@ -3,20 +3,13 @@
 from __future__ import annotations
 
 import json
-import os
 import re
-import secrets
-import shlex
-import shutil
 import signal
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
-from dataclasses import dataclass
 from pathlib import Path
 
-import docker
 import pytest
 import redis
 import requests
@@ -25,9 +18,8 @@ from sim.clock import SystemClock
 from sim.engine.connection import connect
 from sim.support.waiting import poll
 from tests.docker.deadlines import DEADLINE_S
-from tests.unit.samples.own_programs import EXAMPLE
+from tests.docker.usage.own_services_helpers import TIMEOUT_S, Project, copy_of_example
 
-_TIMEOUT_S = 1200
 _TEAPOT = {"sku": "tea-1", "name": "Teapot", "price_cents": 1900}
 _SMALL = """\
 schema: 1
@@ -51,60 +43,16 @@ services:
 """
 
 
-@dataclass(frozen=True)
-class Project:
-    """A copy of the example, with a stack's name and a state folder of its own."""
-
-    folder: Path
-    stack: str
-
-    @property
-    def environment(self) -> dict[str, str]:
-        return {**os.environ, "SIM_STACK": self.stack, "XDG_STATE_HOME": str(self.folder.parent / "state")}
-
-    def run(self, line: str) -> subprocess.CompletedProcess[str]:
-        words = [sys.executable, "-m", *shlex.split(line)]
-        return subprocess.run(
-            words,
-            cwd=self.folder,
-            env=self.environment,
-            check=False,
-            capture_output=True,
-            text=True,
-            timeout=_TIMEOUT_S,
-        )
-
-    def output(self, line: str) -> str:
-        done = self.run(line)
-        assert done.returncode == 0, f"{line}\n{done.stdout}\n{done.stderr}"
-        return done.stdout
-
-    def variables(self, name: str) -> dict[str, str]:
-        return json.loads(self.output(f"sim env {name} --format json"))
-
-    def containers(self) -> list[docker.models.containers.Container]:
-        return connect().containers.list(all=True, filters={"label": f"sim.stack={self.stack}"}, ignore_removed=True)
-
-
-@contextmanager
-def _project(folder: Path) -> Iterator[Project]:
-    project = Project(shutil.copytree(EXAMPLE, folder / "laravel"), f"test-own-{secrets.token_hex(3)}")
-    try:
-        yield project
-    finally:
-        project.run("sim down")
-
-
 @pytest.fixture(scope="module")
 def laravel(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Project]:
-    with _project(tmp_path_factory.mktemp("own")) as project:
+    with copy_of_example(tmp_path_factory.mktemp("own")) as project:
         project.output("sim up")
         yield project
 
 
 @pytest.fixture
 def fresh(tmp_path: Path) -> Iterator[Project]:
-    with _project(tmp_path) as project:
+    with copy_of_example(tmp_path) as project:
         yield project
 
 
@@ -144,11 +92,11 @@ def test_a_reset_keeps_the_migration_and_the_queue(laravel: Project) -> None:
 
 
 def test_the_drill_gives_a_verdict_about_the_service(laravel: Project) -> None:
-    laravel.output(f"sim drill service-products --on {laravel.stack} --yes")
+    laravel.output(f"sim drill service-products --stack {laravel.stack} --yes")
     result = json.loads((laravel.folder / "reports/latest/record.json").read_text())["scenarios"][0]
     assert (result["verdict"], result["about"], result["numbers"]["lost"]) == ("PASS", "yours", 0)
-    assert result["numbers"]["database_outage_s"] > 4
-    assert "leader_outage_s" in result["numbers"]
+    assert result["numbers"]["database_outage_s"] > 1
+    assert {"pod_outage_s", "broker_outage_s"} <= result["numbers"].keys()
     laravel.output("sim judge reports/latest")
 
 
@@ -165,7 +113,6 @@ def test_hints_can_be_pasted_where_another_stack_is_meant(laravel: Project) -> N
 
 
 def test_a_service_that_knows_one_broker_node_fails_its_drill(fresh: Project) -> None:
-    """It declares its queue on that node, which therefore leads it."""
     topology = fresh.folder / "topology.yaml"
     node = "rabbitmq-cluster-server-0.rabbitmq-cluster-nodes.e-commerce-messaging"
     topology.write_text(topology.read_text().replace("    env:\n", f"    env:\n      RABBITMQ_HOSTS: {node}\n"))
@@ -193,7 +140,7 @@ def test_ctrl_c_does_not_wait_for_a_migration(fresh: Project) -> None:
         migrates = poll(
             lambda: any(one.name.endswith(".migration") for one in fresh.containers()),
             SystemClock(),
-            deadline_s=_TIMEOUT_S,
+            deadline_s=TIMEOUT_S,
             poll_s=1.0,
         )
         starting.send_signal(signal.SIGINT)

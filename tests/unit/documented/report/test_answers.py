@@ -15,7 +15,7 @@ from sim.documented.record import RECORD_FILE, Record, parse_record
 from sim.documented.report.answers import answers, changes
 from sim.documented.report.html import render_html
 from sim.documented.report.terminal import print_record
-from sim.verdict import Status
+from sim.verdict import Status, Subject
 from tests.recordings.archive import RECORDINGS, read_archive
 
 _LINES = 22
@@ -100,3 +100,30 @@ def test_the_page_begins_the_same_way_and_escapes_a_change(record: Record) -> No
     positions = [page.index(text) for text in in_order]
     assert positions == sorted(positions)
     assert 'href="#as-written-init-script">Measured' in page
+
+
+def _with_a_service(record: Record, **drill: Any) -> Record:
+    base = replace(record.scenarios[0], about=Subject.YOURS)
+    numbers = {"lost": 0, "acknowledged": 71, "pod_outage_s": 2.0, "database_outage_s": 6.4}
+    own = (
+        replace(base, name="isolation/service-products", numbers={"forbidden": 0}),
+        replace(replace(base, name="failover/service-products", numbers=numbers), **drill),
+    )
+    results = (*record.scenarios, *own)
+    return replace(record, scenarios=results, verdict=verdict_of(results, strict=False))
+
+
+def test_the_last_screen_begins_with_the_users_services(record: Record) -> None:
+    screen = "\n".join(_printed(_with_a_service(record))[-_LINES:])
+    assert re.search(
+        r"Your services\n  products  PASS  2 of 2 passed.*0 of 71 writes lost.*6.4 s.*Isolation", screen, re.DOTALL
+    )
+    assert "Your services" not in "\n".join(_printed(record))
+
+
+def test_a_failure_of_the_users_service_is_the_one_to_repeat(record: Record) -> None:
+    failed = _with_a_service(_with(record, "failover/broker-leader", verdict=Status.FAIL), verdict=Status.FAIL)
+    screen = "\n".join(_printed(failed)[-_LINES:])
+    assert re.search(
+        r"products  FAIL .*failover FAIL.*Run it again: sim run failover/service-products", screen, re.DOTALL
+    )
