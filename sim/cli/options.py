@@ -16,6 +16,7 @@ from sim.support.hints import for_stack
 from sim.support.settings.project import STACK_VARIABLE, default_stack, find_project
 
 Command = TypeVar("Command", bound=Callable[..., Any])
+BACKEND_NAMES = ("containers", "kubernetes")
 _NAMED_STACK = "sim.stack"
 _WARN_THEMSELVES = frozenset({"reset", "status"})
 _STACK_NAME = re.compile(r"[a-z0-9][a-z0-9-]{0,30}")
@@ -96,10 +97,20 @@ def policies_option(command: Command) -> Command:
     return given(off(command))
 
 
+class _BackendChoice(click.Choice):  # type: ignore[type-arg]  # generic only since click 8.2
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        if value not in self.choices and _STACK_NAME.fullmatch(value):
+            raise BadInput(
+                f"--on takes {' or '.join(self.choices)}, not {value!r}.",
+                next_step=f"--stack {value}, if that is a stack's name",
+            )
+        return super().convert(value, param, ctx)
+
+
 def on_option(command: Command) -> Command:
     return click.option(
         "--on",
-        type=click.Choice(("containers", "kubernetes")),
+        type=_BackendChoice(BACKEND_NAMES),
         default="containers",
         show_default=True,
         help="Plain containers, or the rendered overlay on a Kubernetes cluster that sim starts (sim cluster).",
@@ -125,7 +136,7 @@ def named_images(given: Sequence[str]) -> Mapping[str, str]:
 def stack_option(command: Command) -> Command:
     return click.option(
         "--stack",
-        metavar="ID",
+        metavar="NAME",
         callback=note_stack,
         help=f"Which stack. Default: {STACK_VARIABLE}, the project's (sim.toml), or the only one.",
     )(command)
@@ -161,7 +172,7 @@ def new_stack_option(command: Command) -> Command:
         "--stack",
         "name",
         default=default_stack,
-        metavar="ID",
+        metavar="NAME",
         help=f"Name the stack; several can be up at once. Default: {STACK_VARIABLE}, or the project's (sim.toml).",
     )(command)
 

@@ -9,9 +9,10 @@ import click
 
 from sim import acceptance
 from sim.cli import context_options, options
-from sim.cli.grouped_help import GroupedHelp
 from sim.cli.loading import loading
+from sim.cli.runs.keeping import KeepsStacks, keep_options, keep_policy
 from sim.cli.runs.known_scenarios import given_folders, scenarios_option
+from sim.cli.runs.running_stack import default_running_stack, is_on_kubernetes, running_stack_option
 from sim.cli.runs.runtime import runtime_option
 from sim.errors import BadInput
 
@@ -20,8 +21,9 @@ _OPTION_NAMES = {
     "environment": "--env",
     "images": "--image",
     "no_policies": "--no-policies",
+    "keep_on_failure": "--keep-on-failure",
 }
-_WHICH_STACK = ("limits", "images", "policies", "no_policies", "only", "reuse", "stack", "project")
+_WHICH_STACK = ("limits", "images", "policies", "no_policies", "only", "project")
 _REPEATED = (
     "topology_path",
     *_WHICH_STACK,
@@ -33,20 +35,20 @@ _REPEATED = (
     "strict",
     "accepted",
 )
-_NOT_ON_A_CONTEXT = (*_WHICH_STACK, "keep", "jobs", "runtime")
+_NOT_ON_A_CONTEXT = (*_WHICH_STACK, "reuse", "stack", "keep", "keep_on_failure", "jobs", "runtime")
 
 
 @click.command(
-    cls=GroupedHelp,
+    cls=KeepsStacks,
     groups={
         "Scenarios": "--essential --scenarios --minutes --seed --strict --accepted",
         "Platform": "--topology --env --only --image --limits --policies --no-policies --server-versions",
-        "Where it runs": "--on --runtime --reuse --stack --compose --keep",
+        "Where it runs": "--stack --on --compose --keep --keep-on-failure",
         "Speed": "--jobs --shard --serial",
         "Your cluster": "--context --dry-run --print-role --disposable --time-limit --probe-image --probe-user",
         "Output": "--report --verbose",
     },
-    common="--essential --only --image --topology --env --reuse --keep --jobs --seed --verbose",
+    common="--essential --only --image --topology --env --stack --keep --jobs --seed --verbose",
 )
 @click.argument("patterns", nargs=-1, metavar="[PATTERN]…")
 @scenarios_option
@@ -61,8 +63,8 @@ _NOT_ON_A_CONTEXT = (*_WHICH_STACK, "keep", "jobs", "runtime")
     "--only", multiple=True, metavar="NAME,…", help="Start only these services or servers, and their dependencies."
 )
 @click.option("--essential", is_flag=True, help="Run only the essential ones of the matching scenarios.")
-@click.option("--reuse", is_flag=True, help="Run on a stack that is up (sim up) instead of starting one.")
-@options.stack_option
+@running_stack_option
+@click.option("--reuse", is_flag=True, hidden=True)
 @click.option(
     "--compose",
     "project",
@@ -70,13 +72,7 @@ _NOT_ON_A_CONTEXT = (*_WHICH_STACK, "keep", "jobs", "runtime")
     help="Run on a Compose project that is up: its folder, or its name (docker compose ls).",
 )
 @context_options.context_options
-@click.option(
-    "--keep",
-    type=click.Choice(("never", "on-failure", "always")),
-    default="never",
-    show_default=True,
-    help="Leave this run's stack up afterwards.",
-)
+@keep_options
 @click.option(
     "--minutes",
     type=click.FloatRange(min=0, min_open=True),
@@ -125,24 +121,36 @@ _NOT_ON_A_CONTEXT = (*_WHICH_STACK, "keep", "jobs", "runtime")
 @click.pass_context
 def run(context: click.Context, /, **arguments: Any) -> None:
     """Run the scenarios that match (all by default), evaluate the results and write a report."""
-    reuse, compose = arguments["reuse"], arguments["project"] is not None
+    reuse, compose = arguments["reuse"] or bool(arguments["stack"]), arguments["project"] is not None
     context_options.refuse_misuse(arguments["context_name"], _NOT_ON_A_CONTEXT)
     _reject_conflicting_options(
         on=arguments["on"],
         runtime=arguments["runtime"],
-        stack=arguments["stack"],
-        reuse=reuse,
+        running="--stack" if arguments["stack"] else "--reuse" if reuse else "",
         compose=compose,
         jobs=arguments["jobs"] or 1,
     )
     _reject_unused_options(context, reuse=reuse, compose=compose)
+    if reuse:
+        arguments |= _running_stack(context)
+    arguments["keep"] = keep_policy(arguments["keep"], on_failure=arguments.pop("keep_on_failure"))
     with loading():
         from sim.cli.runs.run_request import run_and_report  # noqa: PLC0415 - not for --help or a wrong option
 
-    context.exit(run_and_report(_options_to_repeat(context), **arguments))
+    context.exit(run_and_report(_options_to_repeat(context, arguments["stack"]), **arguments))
 
 
-def _options_to_repeat(context: click.Context) -> tuple[str, ...]:
+def _running_stack(context: click.Context) -> dict[str, Any]:
+    """Returns the arguments that select the running stack: its name, and the backend that it is up on."""
+    stack, on = context.params["stack"], context.params["on"]
+    if context.params["runtime"] == "docker":
+        stack = stack or default_running_stack(on)
+        if not _is_on_command_line(context, "on") and is_on_kubernetes(stack):
+            on = "kubernetes"
+    return {"reuse": True, "stack": stack, "on": on}
+
+
+def _options_to_repeat(context: click.Context, stack: str | None) -> tuple[str, ...]:
     """Returns the words of the command line that choose the platform.
 
     Without these, the report's command would run on another platform, where the scenario may well pass.
@@ -159,19 +167,22 @@ def _options_to_repeat(context: click.Context) -> tuple[str, ...]:
             words.append(option.opts[0])
             if value is not True:  # a flag has no value
                 words.append(click.format_filename(value))
+    if stack:
+        words += ["--stack", stack]
     return tuple(words)
 
 
-def _reject_conflicting_options(
-    *, on: str, runtime: str, stack: str | None, reuse: bool, compose: bool, jobs: int
-) -> None:
-    """Raises BadInput for options that name different places to run."""
-    if stack and not reuse:
-        raise BadInput("--stack names a stack that is up.", next_step="add --reuse")
-    if reuse and jobs > 1:
-        raise BadInput("--jobs starts stacks of its own, and --reuse has one.", next_step="omit --jobs or --reuse")
+def _reject_conflicting_options(*, on: str, runtime: str, running: str, compose: bool, jobs: int) -> None:
+    """Raises BadInput for options that name different places to run.
+
+    ``running``: the option that selects a running stack, if one is given.
+    """
+    if running and jobs > 1:
+        raise BadInput(
+            f"--jobs starts stacks of its own, and {running} selects one.", next_step=f"omit --jobs or {running}"
+        )
     if compose:
-        is_given = {"--reuse": reuse, "--jobs": jobs > 1, f"--runtime {runtime}": runtime != "docker"}
+        is_given = {running: bool(running), "--jobs": jobs > 1, f"--runtime {runtime}": runtime != "docker"}
         for option, given in is_given.items():
             if given:
                 raise BadInput("--compose names the one platform to run on.", next_step=f"omit {option}")
@@ -187,7 +198,7 @@ def _reject_unused_options(context: click.Context, *, reuse: bool, compose: bool
     decided = ["environment", "limits", "images", "policies", "no_policies", "only"]
     if reuse:  # a Compose project does not contain its topology
         decided.append("topology_path")
-    decided.append("keep")
+    decided += ["keep", "keep_on_failure"]
     for name in decided:
         if _is_on_command_line(context, name):
             option = _OPTION_NAMES.get(name, f"--{name}")

@@ -21,7 +21,6 @@ runtime_option = click.option(
     "--runtime",
     metavar="NAME",
     default="docker",
-    show_default=True,
+    hidden=True,  # sim itself has one runtime; the tests add their models
     callback=_require_known,
-    help="What runs the servers.",
 )

@@ -245,16 +245,17 @@ def in_memory(record: Record) -> bool:
 
 def rerun_command(record: Record, result: ScenarioResult) -> str:
     """The command that repeats one scenario with the run's options and seed; a new stack is kept if it fails."""
-    parts = ["sim run", result.name, *map(shlex.quote, record.options)]
+    redundant = "--reuse" if "--stack" in record.options else None  # in the records of earlier releases
+    parts = ["sim run", result.name, *(shlex.quote(word) for word in record.options if word != redundant)]
     if result.name in record.minutes:
         parts.append(f"--minutes {record.minutes[result.name]:g}")
-    starts_a_stack = not {"--reuse", "--compose"} & set(record.options)
+    starts_a_stack = not {"--stack", "--reuse", "--compose"} & set(record.options)
     environment = result.environment or record.environment
     if starts_a_stack and environment != _USUAL_ENVIRONMENT:
         parts.append(f"--env {environment}")
     parts.append(f"--seed {(record.shard_run_of(result.name) or record).seed}")
     if starts_a_stack and not on_users_cluster(record):
-        parts.append("--keep on-failure")
+        parts.append("--keep-on-failure")
     return " ".join(parts)
 
 

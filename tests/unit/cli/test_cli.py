@@ -113,7 +113,7 @@ def test_the_command_to_run_it_again_fails_again(sim: Program, tmp_path: Path) -
     name = "conformance/prometheus-alert-rules"
     first = sim("run", name, "--runtime", "fake", "--topology", "my shop.yaml", "--no-policies", "--seed", "4")
     command = first.stdout.partition("Run it again: sim ")[2].splitlines()[0]
-    assert command.endswith("--topology 'my shop.yaml' --no-policies --seed 4 --keep on-failure")
+    assert command.endswith("--topology 'my shop.yaml' --no-policies --seed 4 --keep-on-failure")
     assert first.returncode == sim(*shlex.split(command), "--runtime", "fake").returncode == 1
 
 

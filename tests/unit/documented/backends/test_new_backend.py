@@ -70,7 +70,7 @@ def test_scenario_that_uses_what_it_did_not_declare_is_unknown(run: Callable[...
 def test_its_stack_can_be_kept_listed_reused_and_removed(run: Callable[..., int]) -> None:
     assert run("conformance/cache-port", "--keep", "always") == 0
     (listed,) = json.loads(CliRunner().invoke(stacks.list_stacks, ["--json"]).stdout)
-    assert run("conformance/cache-version", "--reuse", "--stack", listed["stack"]) == 0
+    assert run("conformance/cache-version", "--stack", listed["stack"]) == 0
     removed = CliRunner().invoke(stacks.down, ["--stack", listed["stack"]])
     assert removed.stdout == f"stack {listed['stack']} removed: 1 models\n"
     assert not BACKENDS["read-only"].stacks()

@@ -68,7 +68,9 @@ def test_lines_fit_into_80_columns_except_the_command_and_the_report_path(record
 def test_a_run_on_a_stack_that_is_up_is_repeated_there(record: Record) -> None:
     """That stack decides the environment and stays up: ``--env`` and ``--keep`` would be refused."""
     reused = replace(record, environment="production", options=("--reuse", "--stack", "shop"))
-    assert _printed(reused).splitlines()[-1].endswith(f" --reuse --stack shop --seed {record.seed}")
+    assert _printed(reused).splitlines()[-1].endswith(f" --stack shop --seed {record.seed}")
+    assert "--reuse" not in _printed(reused)
+    assert _printed(replace(reused, options=("--stack", "shop"))) == _printed(reused)
 
 
 def test_key_number_comes_before_the_reason_which_is_cut_between_words(record: Record) -> None:
