@@ -115,7 +115,7 @@ class Scheduler:
             return
         began_s = time.monotonic()
         with ExitStack() as running:
-            with failing_for_users_services(requests[0].planned):
+            with failing_for_users_services(requests[0]):
                 new = running.enter_context(backend.start(requests[0], self.output.startup, self.output.say))
             self._add_durations({"up_s": time.monotonic() - began_s})
             self._observe(run, batch, new)

@@ -110,7 +110,7 @@ def serve(table: Table, commands: BinaryIO, answers: BinaryIO, interruption: Int
         return
     try:
         with ExitStack() as life:
-            with interruption.window(), failing_for_users_services(assignment.request.planned):
+            with interruption.window(), failing_for_users_services(assignment.request):
                 starting = assignment.backend.start(assignment.request, lambda _: nullcontext(_Progress(send)), print)
                 new = life.enter_context(starting)
             send(Started(new.stack.plan, dict(new.stack.secrets), new.stack.machine(), new.stack.timeline()))

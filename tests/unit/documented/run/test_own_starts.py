@@ -6,13 +6,18 @@ from types import SimpleNamespace
 
 import pytest
 
+from sim.documented.backends.preparing import StackOptions
 from sim.documented.run.own_starts import failing_for_users_services
 from sim.documented.run.workers.messages import CommandFailed
 from sim.errors import MigrationFailed, NotReady, SimError
+from sim.topology.load import read_topology_file
 
-_PLAN = SimpleNamespace(
-    servers=[SimpleNamespace(name="own-0", app="own"), SimpleNamespace(name="redis", app="redis")],
-    users_images={"own": "own:1"},
+_REQUEST = SimpleNamespace(
+    file=read_topology_file(None),
+    options=StackOptions(images={"own": "own:1"}),
+    planned=SimpleNamespace(
+        servers=[SimpleNamespace(name="own-0", app="own"), SimpleNamespace(name="redis", app="redis")]
+    ),
 )
 
 
@@ -25,7 +30,7 @@ _PLAN = SimpleNamespace(
     ],
 )
 def test_only_a_service_of_the_users_fails_the_run(error: SimError, exit_code: int) -> None:
-    with pytest.raises(SimError) as raised, failing_for_users_services(_PLAN):
+    with pytest.raises(SimError) as raised, failing_for_users_services(_REQUEST):
         raise error
     from_a_worker = CommandFailed.of(raised.value).error()
     assert (from_a_worker.exit_code, from_a_worker.evidence) == (exit_code, "no such table")
