@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 
-from sim.documented.journeys.declared import journeys_of, journeys_through, services_under_test
+from sim.documented.journeys.declared import journeys_of, journeys_through, services_called, services_under_test
 from sim.scenario import Scenario
 from sim.topology.model import Topology
 from sim.topology.programs import programs
@@ -60,28 +60,31 @@ SCENARIOS: Mapping[str, Scenario] = {
 def scenarios_for(topology: Topology) -> Mapping[str, Scenario]:
     """All scenarios, with those of the user's services and journeys. Raises BadInput for a wrong journey."""
     under_test = services_under_test(topology)
-    with_journey = [key for key in under_test if journeys_through(topology, key)]
+    passing = {key: journeys_through(topology, key) for key in under_test}
+    called = {key: services_called(topology, journeys) for key, journeys in passing.items() if journeys}
     served = {one.service for one in journeys_of(topology)}.intersection(under_test)
-    return _table(topology, under_test, with_journey, served)
+    return _table(topology, under_test, called, served)
 
 
 def possible_scenarios(topology: Topology) -> Mapping[str, Scenario]:
     """Every scenario that a run of this topology may have had, whatever its images and its project's settings were."""
     keys = tuple(programs(topology))
-    return _table(topology, keys, keys, keys)
+    return _table(topology, keys, dict.fromkeys(keys, ()), keys)
 
 
 def _table(
-    topology: Topology, under_test: Sequence[str], with_journey: Collection[str], served: Collection[str]
+    topology: Topology, under_test: Sequence[str], called: Mapping[str, Sequence[str]], served: Collection[str]
 ) -> Mapping[str, Scenario]:
-    """``served``: the services that acknowledge a journey's writes themselves."""
+    """``called``: for each that has a journey, the services that this calls.
+
+    ``served``: the services that acknowledge a journey's writes themselves.
+    """
     found = [*SCENARIOS.values(), *contract.added(topology), *throughput.added(topology, served)]
     for key in under_test:
-        found.append(service_isolation.scenario(topology, key))
-        found.append(service_failover.scenario(topology, key, has_journey=key in with_journey))
+        found.append(service_isolation.scenario(topology, key, called.get(key, ())))
+        found.append(service_failover.scenario(topology, key, called.get(key)))
     groups = list(dict.fromkeys(scenario.group for scenario in SCENARIOS.values()))
     found.sort(key=lambda scenario: groups.index(scenario.group))
     return {
-        scenario.name: with_users_services(with_its_servers(scenario, topology), topology, with_journey)
-        for scenario in found
+        scenario.name: with_users_services(with_its_servers(scenario, topology), topology, called) for scenario in found
     }

@@ -174,8 +174,8 @@ def _is_fully_online(context: ScenarioContext, name: str) -> bool:
     return (broker.queue(name) or {}).get("type") != "quorum" or fully_online_queue(broker, name) is not None
 
 
-def scenario(topology: Topology, key: str, *, has_journey: bool) -> Scenario:
-    """The drill of the gateway or the service with that key."""
+def scenario(topology: Topology, key: str, called: Sequence[str] | None) -> Scenario:
+    """The drill of the gateway or the service with that key. ``called``: by its journeys; None without any."""
     program = programs.programs(topology)[key]
     parts = _parts_of(program)
     needs: list[ServerKind] = ["gateway", "service"]
@@ -187,7 +187,7 @@ def scenario(topology: Topology, key: str, *, has_journey: bool) -> Scenario:
     killed = f"{', '.join(others)} and {last} are killed" if others else f"{last} is killed"
     journey = Requirement(
         f"a journey through {program.name}",
-        lambda _: has_journey,
+        lambda _: called is not None,
         not_checked=None,
         remedy="describe a write in sim.toml (sim docs own-services)",
     )
@@ -207,7 +207,7 @@ def scenario(topology: Topology, key: str, *, has_journey: bool) -> Scenario:
             capabilities=(Capability.FAULTS, Capability.PACKET_FAULTS),
             promises=("broker.replicas",) if BROKER in parts else (),
             requires=(
-                *(services(key) if isinstance(program, Service) else ()),
+                *services(*(one for one in topology.services if one in {key, *(called or ())})),
                 journey,
                 *([broker_nodes(3)] if BROKER in parts else []),
             ),

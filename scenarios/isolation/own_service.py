@@ -6,6 +6,7 @@ policies block is a request that hangs, or a feature that silently does nothing.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -20,7 +21,7 @@ from sim.policies.verdict import oracle_of
 from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.support.settings.journeys import Journey
 from sim.topology import programs
-from sim.topology.model import Service, Topology
+from sim.topology.model import Topology
 from sim.topology.plan.cluster import cluster_of
 from sim.topology.plan.model import ServerSpec
 from sim.topology.requirements import services
@@ -79,8 +80,8 @@ def _record(context: ScenarioContext, pod: ServerSpec, attempt: Attempt) -> None
     )
 
 
-def scenario(topology: Topology, key: str) -> Scenario:
-    """For the gateway or the service with that key."""
+def scenario(topology: Topology, key: str, called: Sequence[str]) -> Scenario:
+    """For the gateway or the service with that key. ``called``: the services that its journeys call."""
     program = programs.programs(topology)[key]
     return Scenario(
         name=f"isolation/service-{key}",
@@ -95,5 +96,5 @@ def scenario(topology: Topology, key: str) -> Scenario:
         source="Database per service (microservices.io)",
         expected_duration_s=4.0,
         capabilities=(Capability.FAULTS, Capability.PACKET_FAULTS),
-        requires=services(key) if isinstance(program, Service) else (),
+        requires=services(*(one for one in topology.services if one in {key, *called})),
     )

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import tomllib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
+from urllib.parse import urlsplit
 
 from sim.documented.journeys.hosts import Hosts, UnknownNameError
 from sim.documented.topology.plan.order import with_dependencies
@@ -65,6 +66,13 @@ def journeys_through(topology: Topology, key: str) -> tuple[ServiceJourney, ...]
         return tuple(users)
     calls = {name: service.depends_on for name, service in topology.services.items()}
     return tuple(one for one in users if one.service in calls and key in with_dependencies([one.service], calls))
+
+
+def services_called(topology: Topology, journeys: Iterable[ServiceJourney]) -> tuple[str, ...]:
+    """The keys of the services to which these send a request."""
+    hosts = Hosts(topology)
+    called = {hosts.destination_of(request.url).service for one in journeys for request in one.journey.requests}
+    return tuple(key for key in topology.services if key in called)
 
 
 def journeys_left_to_manifests(topology: Topology) -> list[str]:
@@ -129,7 +137,7 @@ def _of_contract(topology: Topology, key: str) -> list[ServiceJourney]:
     journey = _contract_journeys().get(key)
     if journey is None:
         return []
-    called = {GATEWAY_KEY, *(request.url.split("/")[4] for request in journey.requests)}
+    called = {GATEWAY_KEY, *(urlsplit(request.url).path.split("/")[2] for request in journey.requests)}
     keeping = {name for name, program in programs.programs(topology).items() if program.keeps_contract}
     return [ServiceJourney(key, journey)] if called <= keeping else []
 

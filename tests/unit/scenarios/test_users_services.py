@@ -114,6 +114,12 @@ def test_a_worker_and_a_service_that_is_called_get_the_journeys_that_may_pass_th
     assert [(one.what, one.not_checked) for one in unmet] == [("a journey through apart", None)]
 
 
+def test_a_drill_requires_the_services_that_its_journey_calls() -> None:
+    """On a stack without the login, its failed writes would be blamed on the service."""
+    drill = scenarios_for(with_images(_topology(), {"sav-service": "own"}))["failover/service-sav"]
+    assert {required.key for required in drill.requires if required.key} == {"services.auth", "services.sav"}
+
+
 def test_the_main_job_tests_no_stand_in_by_itself() -> None:
     assert not {name for name in _essential(_topology()) if name.startswith(("contract/", "platform/"))}
     assert _essential(_topology()) == {name for name, scenario in SCENARIOS.items() if scenario.essential}
