@@ -9,7 +9,7 @@ from functools import partial
 
 from sim.checks import operations as ops
 from sim.checks.recovery import RECOVERY_DEADLINE_S
-from sim.documented.journeys.declared import journeys_through
+from sim.documented.journeys.declared import journeys_through, services_called
 from sim.documented.journeys.site import pods_of, stores_of
 from sim.documented.load.probing import probing
 from sim.faults.kill import Kill
@@ -20,6 +20,7 @@ from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.topology import programs
 from sim.topology.model import Gateway, Service, Topology
 from sim.topology.plan.model import ServerKind
+from sim.topology.programs import GATEWAY_KEY
 from sim.topology.requirements import Requirement, broker_nodes, services
 from sim.verdict import Subject
 
@@ -56,8 +57,8 @@ def _run(key: str, context: ScenarioContext) -> None:
     if not working:
         return
     drill = _Drill(context, key, program, working)
-    if any(one.service == key for one in journeys):
-        drill.record_passage("it acknowledges them")
+    if key == GATEWAY_KEY or key in services_called(context.topology, journeys):
+        drill.record_passage("it gets their requests")
     with probing(context, {client.journey.name: client.repeated_write() for client in working}) as loads:
         drill.kill_each_part(list(loads.values()))
     for client in working:
