@@ -26,6 +26,8 @@ class JourneyRequest:
     keeps: Mapping[str, str] = field(default_factory=dict)
     headers: Mapping[str, str] = field(default_factory=dict)
     uploads: bytes = b""
+    text: str = ""
+    """The body as it is sent, where that is no ``body`` of JSON."""
 
     @property
     def service(self) -> str:
