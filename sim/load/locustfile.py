@@ -1,13 +1,13 @@
 """Runs the simulated shoppers with Locust's own program: web UI, command line, master and workers.
 
-::
+A file with the line ``from sim.load.locustfile import ShopUser`` stands for this one in any folder::
 
-    locust -f sim/load/locustfile.py                                          # the web UI, on port 8089
-    locust -f sim/load/locustfile.py --host … --headless -u 40 --rate 20 -t 1m
-    locust -f sim/load/locustfile.py --worker --master-host HOST              # helps `sim load --bind`, or a master
+    locust -f shoppers.py --stack NAME                         # the web UI, on port 8089
+    locust -f shoppers.py --host … --headless -u 40 --rate 20 -t 1m
+    locust -f shoppers.py --worker --master-host HOST          # helps `sim load --bind`, or a master
 
-The web UI's defaults are the gateway's documented port and enough users for twice the default rate; `sim status` shows
-the port of a running stack.
+The web UI's defaults are the gateway's documented port and enough users for twice the default rate. As in ``sim load``,
+requests to services that a stack did not start are left out.
 
 ``--rate`` is the number of requests per second of the whole test, on an open-loop schedule. Locust's users are the
 connections, so there should be about twice as many users as requests per second. Response times count from when a
@@ -16,8 +16,11 @@ request was due. A request that could not be sent counts as a failure named "nev
 
 from __future__ import annotations
 
+import logging
 import random
+import sys
 import time
+from dataclasses import replace
 from typing import Any
 
 import gevent
@@ -28,20 +31,24 @@ from locust.runners import MasterRunner, WorkerRunner
 from sim.clock import SystemClock
 from sim.documented.load.arrivals import customers_needed
 from sim.documented.load.enrolment import enrol
-from sim.documented.load.journeys import MIX, parse_mix
+from sim.documented.load.journeys import MIX, journeys_document, journeys_from
+from sim.documented.load.mix import fitted_mix, wanted_shares
 from sim.documented.load.people import People
 from sim.documented.load.shop_user import SharedState
 from sim.documented.load.shop_worker import ShopUser, listen
+from sim.documented.load.target import target_at, target_of_stack
+from sim.documented.seeding.client import checked_url
 from sim.documented.servers.gateway.client import UrlGateway
 from sim.errors import BadInput, SimError
 from sim.load.open_loop import Segment
 
 __all__ = ["ShopUser"]
 
-_WORKERS = "sim-workers"
-# Messages received from masters: sim's configuration of the load, and how many workers share a test.
+_LOG = logging.getLogger("sim")
+_TEST = "sim-test"
+# Messages received from masters: sim's configuration of the load, and the tests of a master that is Locust's.
 _ORDERS: list[dict[str, Any]] = []
-_SHARES: list[int] = [1]
+_TESTS: list[dict[str, Any]] = []
 _PIECE_S = 5.0
 _GRACE_S = 0.0
 _DEFAULT_RATE_PER_S = 10.0
@@ -56,40 +63,69 @@ def options(parser: Any) -> None:
     parser.add_argument(
         "--rate", type=float, default=_DEFAULT_RATE_PER_S, help="Requests a second, of the whole test (open loop)"
     )
-    parser.add_argument(
-        "--mix", default=",".join(f"{name}={share:g}" for name, share in MIX.items()), help="Journeys and their shares"
-    )
+    usual = ",".join(f"{name}={share:g}" for name, share in MIX.items())
+    parser.add_argument("--mix", default="", help=f"Journeys and their shares. Default: {usual}, and your services'")
+    parser.add_argument("--stack", default="", include_in_web_ui=False, help="A running stack, instead of --host")
 
 
 def on_init(environment: Environment, **_: Any) -> None:
-    """Lets a worker also run load segments for sim, if sim is its master."""
+    """Finds the gateway of ``--stack``. Lets a worker also run load segments for sim, if sim is its master."""
     ShopUser.shared = SharedState(People.nobody(), {"browse": 1.0}, "0", 0)
+    given = environment.parsed_options
     if isinstance(environment.runner, WorkerRunner):
         listen(environment, _ORDERS)
-        environment.runner.register_message(_WORKERS, lambda msg, **_: _SHARES.append(int(msg.data["workers"])))
+        environment.runner.register_message(_TEST, lambda msg, **_: _TESTS.append(dict(msg.data)))
+    elif given is not None and given.stack:
+        try:
+            environment.host = given.host = target_of_stack(given.stack).url
+        except SimError as error:
+            _LOG.error("%s", error)
+            sys.exit(error.exit_code)
 
 
 def on_test_start(environment: Environment, **_: Any) -> None:
-    """Registers this process's share of customers, then keeps its share of the rate until the test ends."""
-    runner, options_ = environment.runner, environment.parsed_options
-    if isinstance(runner, MasterRunner):
-        runner.send_message(_WORKERS, {"workers": runner.worker_count})
+    """The master, or the only process, chooses the requests. Each process that has users sends its share of them."""
+    runner = environment.runner
+    if _ORDERS or runner is None or not environment.host:
         return
-    if _ORDERS or runner is None or options_ is None or not environment.host:
-        return
-    workers, number = _worker_position(runner)
     try:
-        mix = parse_mix(options_.mix)
-        rate_per_s = float(options_.rate) / workers
-        if not rate_per_s > 0:
-            raise BadInput(f"{options_.rate} is not a valid rate.", next_step="--rate 20")
-        rng = random.Random(f"{time.time_ns()}/{number}")  # noqa: S311 - distinct for each process, not secret
-        people = enrol(UrlGateway(environment.host), SystemClock(), rng, customers_needed(mix, rate_per_s))
+        if isinstance(runner, MasterRunner):
+            runner.send_message(_TEST, _planned_test(environment, runner.worker_count))
+        elif not isinstance(runner, WorkerRunner):
+            _start_share(environment, _planned_test(environment, 1), 0)
+        elif _TESTS:
+            _start_share(environment, _TESTS[-1], max(0, runner.worker_index))
     except SimError as error:
+        _LOG.error("%s", error)
+        environment.process_exit_code = error.exit_code
         _failed(environment, "preparing", error)
-        runner.quit()
-        return
-    shared = SharedState(people, dict(mix), str(rng.getrandbits(32)), number)
+        gevent.spawn(runner.quit)  # here it would end this greenlet before the others, and never return
+
+
+def _planned_test(environment: Environment, workers: int) -> dict[str, Any]:
+    """What each process needs to know: only this machine can tell which services a stack has. Raises SimError."""
+    given: Any = environment.parsed_options
+    if not given.rate > 0:
+        raise BadInput(f"{given.rate} is not a valid rate.", next_step="--rate 20")
+    target = target_at(checked_url(environment.host or ""))
+    mix = fitted_mix(wanted_shares(given.mix or None, target.shop, may_write=True), target.shop)
+    for note in mix.notes():
+        _LOG.warning("%s", note)
+    return {
+        "rate_per_s": given.rate / max(1, workers),
+        "shares": dict(mix.shares),
+        "journeys": journeys_document(mix.journeys),
+        "storage": dict(target.storage),
+    }
+
+
+def _start_share(environment: Environment, test: dict[str, Any], number: int) -> None:
+    """Registers this process's customers, then keeps its rate until the test ends. Raises SimError."""
+    shares, journeys, rate_per_s = test["shares"], journeys_from(test["journeys"]), test["rate_per_s"]
+    rng = random.Random(f"{time.time_ns()}/{number}")  # noqa: S311 - distinct for each process, not secret
+    customers = customers_needed(shares, rate_per_s, journeys)
+    people = enrol(UrlGateway(environment.host or ""), SystemClock(), rng, customers, journeys=journeys)
+    shared = SharedState(replace(people, storage=test["storage"]), shares, str(rng.getrandbits(32)), number, journeys)
     shared.shown = True
     ShopUser.shared = shared
     gevent.spawn(_drive, environment, shared, rate_per_s)
@@ -97,13 +133,6 @@ def on_test_start(environment: Environment, **_: Any) -> None:
 
 def on_test_stop(**_: Any) -> None:
     ShopUser.shared.stopping = True
-
-
-def _worker_position(runner: Any) -> tuple[int, int]:
-    """The number of workers, and the index of this one."""
-    if isinstance(runner, WorkerRunner):
-        return max(1, *_SHARES[-1:]), max(0, runner.worker_index)
-    return 1, 0
 
 
 def _drive(environment: Environment, shared: SharedState, rate_per_s: float) -> None:

@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 import random
 import secrets
-from collections.abc import Container, Mapping
+from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 
 import click
@@ -19,37 +19,32 @@ from sim.clock import SystemClock
 from sim.documented.checks.judging import exit_code
 from sim.documented.load.arrivals import customers_needed
 from sim.documented.load.enrolment import enrol
-from sim.documented.load.journeys import MIX, READ_ONLY, lacking, parse_mix, services_of
-from sim.documented.load.limits import DEFAULT_ERROR_PERCENT, LoadLimits, judge_load, requests_of
-from sim.documented.load.people import People
+from sim.documented.load.journeys import MIX
+from sim.documented.load.limits import DEFAULT_ERROR_PERCENT, LoadLimits, LoadVerdict, judge_load
+from sim.documented.load.mix import ShopMix, fitted_mix, wanted_shares
 from sim.documented.load.shop_engine import LoadSpec, locust_shop, spare_cores
-from sim.documented.seeding.client import ShopClient, check_gateway, checked_url, new_session, served
+from sim.documented.load.target import LoadTarget, target_at, target_of_stack
+from sim.documented.seeding.client import checked_url
 from sim.documented.servers.gateway.client import UrlGateway
 from sim.errors import EXIT_INTERRUPTED, EXIT_PASS, EXIT_UNKNOWN, BadInput
 from sim.load.open_loop import Segment
 from sim.load.samples import LoadReport
 from sim.support.quantities import parse_duration_s
 from sim.support.whole_files import write_whole
+from sim.support.wrapping import wrapped
 
 _MOST_REQUESTS = 2_000_000
 _DEFAULT_RATE_PER_S, _WARM_UP_S = 20.0, 3.0
 _LONGEST_S = 4 * 3600.0
 _FASTEST_PER_S = 50_000.0
+_LOCUST = """The same shoppers in Locust's own program, from any folder:
+
+\b
+echo 'from sim.load.locustfile import ShopUser' > shoppers.py
+locust -f shoppers.py --stack NAME"""
 
 
-@dataclass(frozen=True, slots=True)
-class _Gateway:
-    """The target of the load.
-
-    ``storage`` maps hosts of signed URLs to addresses that are reachable here; ``own``: a sim stack's gateway.
-    """
-
-    url: str
-    storage: Mapping[str, str]
-    own: bool
-
-
-@click.command()
+@click.command(epilog=_LOCUST)
 @options.stack_option
 @click.option("--url", metavar="URL", help="The URL of an external gateway, such as http://127.0.0.1:8100.")
 @click.option("--rate", type=float, default=_DEFAULT_RATE_PER_S, show_default=True, help="Requests per second.")
@@ -60,7 +55,9 @@ class _Gateway:
 @click.option(
     "--mix",
     metavar="NAME=SHARE,…",
-    help="Journeys and their shares: " + ", ".join(f"{name}={share:g}" for name, share in MIX.items()) + ".",
+    help="Journeys and their shares: "
+    + ", ".join(f"{name}={share:g}" for name, share in MIX.items())
+    + ", and service-KEY for an HTTP service of yours.",
 )
 @click.option("--writing", is_flag=True, help="With --url: also run journeys that write (register, order).")
 @click.option(
@@ -73,7 +70,7 @@ class _Gateway:
     "--bind",
     metavar="HOST:PORT",
     default="",
-    help="Where remote Locust workers join (locust -f sim/load/locustfile.py --worker --master-host …).",
+    help="Where remote Locust workers join: locust --worker --master-host HOST, with the file below.",
 )
 @click.option("--remote", type=click.IntRange(1, 256), metavar="N", help="Number of remote workers to wait for.")
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="The random seed, to repeat a load test.")
@@ -115,6 +112,7 @@ def load(
     """Load-test a gateway in an open loop: latency counts from when a request was scheduled, not when it was sent.
 
     The target is a running stack, or --url. With --url the test is read-only unless you add --writing.
+    Requests to services that the stack did not start are left out.
     A stack of sim up PATH gets your journeys and its Services' working paths, which --mix takes by name.
 
     Limits (--max-…) apply to each kind of request. The exit code is 1 beyond one, and 3 without enough evidence.
@@ -127,6 +125,7 @@ def load(
         raise BadInput("--remote and --bind must be given together.", next_step="--bind 0.0.0.0:5557 --remote 2")
     segment = _segment(rate, duration)
     run_seed = secrets.randbelow(2**32) if seed is None else seed
+    left_out: Mapping[str, tuple[str, ...]] = {}
     if own := None if url else _stack_of_manifests(stack):
         from sim.cli.manifests.load import load_manifests  # noqa: PLC0415 - drivers are imported only when needed
 
@@ -136,12 +135,14 @@ def load(
         target, interrupted = f"stack {own}", report.cut_short
     else:
         with spinner("connecting to the gateway") as progress:
-            gateway = _Gateway(checked_url(url), {}, own=False) if url else _of_stack(stack)
-            spec = _prepare(gateway, mix, segment.rate_per_s, run_seed, progress, writing=writing)
+            gateway = target_at(checked_url(url)) if url else target_of_stack(stack)
+            chosen = fitted_mix(wanted_shares(mix, gateway.shop, may_write=writing or not url), gateway.shop)
+            for note in chosen.notes():
+                say(wrapped(note, "", "  "))
+            spec = _prepare(gateway, chosen, segment.rate_per_s, run_seed, progress)
             spec = replace(spec, workers=workers or spare_cores(), remote=remote or 0, bind=bind, users=users or 0)
             report, interrupted = _run_load(spec, gateway.url, segment, progress)
-        target = gateway.url
-        planned = requests_of(spec.mix)
+        target, planned, left_out = gateway.url, chosen.request_names(), chosen.left_out
     if hdr is not None:
         _write_histogram(hdr, report)
     verdict = None
@@ -150,14 +151,17 @@ def load(
             report, limits, planned, saturated=bool(saturation_note(report)), needs_whole_mix=mix is not None
         )
     if as_json:
-        click.echo(json.dumps(document(target, run_seed, report, verdict), indent=2, ensure_ascii=False))
+        summary = document(target, run_seed, report, verdict) | {"left_out": left_out}
+        click.echo(json.dumps(summary, indent=2, ensure_ascii=False))
     else:
         click.echo("\n".join(lines(target, run_seed, report, verdict)))
-    if interrupted:
-        context.exit(EXIT_INTERRUPTED)
+    context.exit(EXIT_INTERRUPTED if interrupted else _exit_code(report, verdict))
+
+
+def _exit_code(report: LoadReport, verdict: LoadVerdict | None) -> int:
     if verdict:
-        context.exit(exit_code(verdict.status))
-    context.exit(EXIT_UNKNOWN if saturation_note(report) else EXIT_PASS)
+        return exit_code(verdict.status)
+    return EXIT_UNKNOWN if saturation_note(report) else EXIT_PASS
 
 
 def _segment(rate: float, duration: str) -> Segment:
@@ -174,26 +178,17 @@ def _stack_of_manifests(stack: str | None) -> str | None:
     return meant_manifests(stack)
 
 
-def _prepare(
-    gateway: _Gateway, mix: str | None, rate_per_s: float, seed: int, progress: Spinner, *, writing: bool
-) -> LoadSpec:
-    """Chooses the journeys, and registers their customers."""
-    clock = SystemClock()
-    chosen = _mix(mix, gateway, writing=writing)
-    check_gateway(gateway.url)
-    with new_session() as session:
-        services = served(
-            ShopClient(gateway.url, session, clock), {key for name in chosen for key in services_of(name)}
-        )
-    chosen = _supported_mix(chosen, services, given=mix is not None)
+def _prepare(target: LoadTarget, mix: ShopMix, rate_per_s: float, seed: int, progress: Spinner) -> LoadSpec:
+    """Registers the customers of the mix."""
     people = enrol(
-        UrlGateway(gateway.url),
-        clock,
+        UrlGateway(target.url),
+        SystemClock(),
         random.Random(seed),  # noqa: S311 - reproducible, not secret
-        customers_needed(chosen, rate_per_s),
+        customers_needed(mix.shares, rate_per_s, mix.journeys),
         lambda n, of: progress.show(f"registering customers: {n}/{of}"),
+        journeys=mix.journeys,
     )
-    return LoadSpec(chosen, People(people.goods, people.customers, gateway.storage), str(seed), rate_per_s)
+    return LoadSpec(mix.shares, replace(people, storage=target.storage), str(seed), rate_per_s, journeys=mix.journeys)
 
 
 def _limits(errors: str | None, latencies: Mapping[int, str | None]) -> LoadLimits | None:
@@ -238,34 +233,6 @@ def _run_load(spec: LoadSpec, url: str, segment: Segment, progress: Spinner) -> 
             return shop.cut_short(segment), True
 
 
-def _mix(text: str | None, gateway: _Gateway, *, writing: bool) -> Mapping[str, float]:
-    usual = MIX if gateway.own or writing else READ_ONLY
-    chosen = usual if text is None else parse_mix(text)
-    if not (gateway.own or writing) and set(chosen) - set(READ_ONLY):
-        raise BadInput(
-            f"These journeys would write to {gateway.url}: {', '.join(sorted(set(chosen) - set(READ_ONLY)))}.",
-            next_step="--writing, if that platform may be written to",
-        )
-    return chosen
-
-
-def _supported_mix(mix: Mapping[str, float], services: Container[str], *, given: bool) -> Mapping[str, float]:
-    """The journeys of a mix that this shop supports; a ``given`` mix must be supported completely.
-
-    Raises BadInput with the missing services.
-    """
-    absent = lacking(mix, services)
-    named = "; ".join(f"{name} needs {', '.join(keys)}" for name, keys in absent.items())
-    found = {name: share for name, share in mix.items() if name not in absent}
-    if absent and (given or not found):
-        raise BadInput(
-            "This platform lacks services that the journeys need.", evidence=named, next_step="another --mix"
-        )
-    if absent:
-        say(f"skipped, as this shop lacks a service: {named}")
-    return found
-
-
 def _rate(value: float) -> float:
     if not 0.1 <= value <= _FASTEST_PER_S:  # NaN fails this comparison, too
         raise BadInput(f"{value:g} is not a valid rate.", next_step=f"--rate between 0.1 and {_FASTEST_PER_S:g}")
@@ -283,25 +250,6 @@ def _duration_s(text: str) -> float:
     if not 1.0 <= seconds <= _LONGEST_S:
         raise BadInput(f"{text!r} is not a valid duration.", next_step="--duration 30s, between 1s and 4h")
     return seconds
-
-
-def _of_stack(stack: str | None) -> _Gateway:
-    """The stack's gateway. Raises BadInput when none is running."""
-    from sim.documented.containers.stack import open_stack  # noqa: PLC0415
-    from sim.engine.connection import connect  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.stacks.inventory import resolve_stack_id  # noqa: PLC0415
-
-    found = open_stack(connect(), resolve_stack_id(stack))
-    states = found.engine.states()
-    gateways = [server.name for server in found.plan.servers if server.kind == "gateway"]
-    running = [name for name in gateways if states[name] == "running"]
-    if not running:
-        raise BadInput(
-            f"Stack {found.id} has no running gateway.",
-            evidence=", ".join(f"{name}: {states[name]}" for name in gateways),
-            next_step="sim up without --only, or --url",
-        )
-    return _Gateway(found.servers.gateway(running[0]).url(), found.servers.storage_hosts(), own=True)
 
 
 def _write_histogram(path: Path, report: LoadReport) -> None:

@@ -53,6 +53,7 @@ class Arrivals:
     mix: Mapping[str, float]
     rng: random.Random
     customers: int
+    journeys: Mapping[str, Journey] = field(default_factory=lambda: JOURNEYS)
     peak_customers: int = 0
     peak_visits: int = 0
     _time_s: float = 0.0
@@ -62,7 +63,9 @@ class Arrivals:
 
     def __post_init__(self) -> None:
         self._free = deque(range(self.customers))
-        if not self.customers and not any(share and not JOURNEYS[name].signed_in for name, share in self.mix.items()):
+        if not self.customers and not any(
+            share and not self.journeys[name].signed_in for name, share in self.mix.items()
+        ):
             raise ValueError("every journey of the mix needs an account, and there is none")
 
     def slots(self, segment: Segment) -> Sequence[Slot]:
@@ -101,9 +104,9 @@ class Arrivals:
 
     def _enter(self) -> Visit:
         wanted = {name: share for name, share in self.mix.items() if share > 0}
-        open_to = {name: share for name, share in wanted.items() if self._free or not JOURNEYS[name].signed_in}
+        open_to = {name: share for name, share in wanted.items() if self._free or not self.journeys[name].signed_in}
         names = list(open_to or wanted)
-        journey = JOURNEYS[self.rng.choices(names, [wanted[name] for name in names])[0]]
+        journey = self.journeys[self.rng.choices(names, [wanted[name] for name in names])[0]]
         self._visits += 1
         if not journey.signed_in:
             return Visit(self._visits, journey)
@@ -114,10 +117,10 @@ class Arrivals:
         return Visit(self._visits, journey, customer)
 
 
-def customers_needed(mix: Mapping[str, float], rate_per_s: float) -> int:
+def customers_needed(mix: Mapping[str, float], rate_per_s: float, journeys: Mapping[str, Journey] = JOURNEYS) -> int:
     """How many accounts are in use at the same time at this rate, plus a few in case responses are late."""
-    if not any(JOURNEYS[name].signed_in and share for name, share in mix.items()):
+    if not any(journeys[name].signed_in and share for name, share in mix.items()):
         return 0
-    crowd = Arrivals(mix, random.Random(0), round(10 * rate_per_s) + 10)  # noqa: S311 - a size, no secret
+    crowd = Arrivals(mix, random.Random(0), round(10 * rate_per_s) + 10, journeys)  # noqa: S311 - a size, no secret
     crowd.slots(Segment("size", rate_per_s, 30.0))
     return crowd.peak_customers + 4

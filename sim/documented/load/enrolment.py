@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from sim.clock import Clock
+from sim.documented.load.journeys import JOURNEYS, Journey, sources_of
 from sim.documented.load.people import Catalogue, Customer, People, client_address
 from sim.documented.servers.gateway.shop_answers import (
     KEPT_ADDRESS,
@@ -37,14 +38,20 @@ def enrol(
     rng: random.Random,
     customers: int,
     progress: Callable[[int, int], None] = lambda _done, _of: None,
+    *,
+    journeys: Mapping[str, Journey] = JOURNEYS,
 ) -> People:
-    """Raises Refused or Unreachable when the platform does not accept customers, or has nothing to buy."""
+    """Asks only for what the ``journeys`` use.
+
+    Raises Refused or Unreachable when the platform does not accept customers, or has nothing to buy.
+    """
     client = _SetupClient(gateway, clock, rng)
-    catalogue = _read_catalogue(client)
+    sources = {key for journey in journeys.values() for request in journey.asks for key in sources_of(request)}
+    catalogue = _read_catalogue(client) if "products" in sources else Catalogue((), (), ())
     people: list[Customer] = []
     for number in range(customers):
         progress(number, customers)
-        people.append(_customer(client))
+        people.append(_customer(client, with_address="addresses" in sources))
     return People(catalogue, tuple(people))
 
 
@@ -105,9 +112,11 @@ def _read_catalogue(client: _SetupClient) -> Catalogue:
     return Catalogue(tuple(p.sku for p in for_sale), tuple(c.slug for c in categories), tuple(words)[:_WORDS])
 
 
-def _customer(client: _SetupClient) -> Customer:
+def _customer(client: _SetupClient, *, with_address: bool) -> Customer:
     email, password = client.new_email(), secrets.token_urlsafe(18)
     client.ask("POST", "/api/auth/register", {"email": email, "password": password, "name": "Load Shopper"})
     token = client.read("POST", "/api/auth/login", SIGNED_IN, {"email": email, "password": password}).access_token
+    if not with_address:
+        return Customer(email, password, token)
     address = client.read("POST", "/api/addresses", KEPT_ADDRESS, {"recipient": "Load Shopper", **_ADDRESS}, token)
     return Customer(email, password, token, address.address_id)

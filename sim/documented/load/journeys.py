@@ -10,8 +10,13 @@ from __future__ import annotations
 from collections.abc import Container, Mapping
 from dataclasses import dataclass
 
+import msgspec
+
 from sim.errors import BadInput
 from sim.load.request import JourneyRequest
+
+OF_A_SERVICE = "service-"
+"""How the name of a journey begins that calls a service of the user's."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,6 +26,10 @@ class Journey:
     name: str
     asks: tuple[JourneyRequest, ...]
     signed_in: bool = False
+
+    @property
+    def writes(self) -> bool:
+        return self.signed_in or any(request.method != "GET" for request in self.asks)
 
 
 _LOOK = JourneyRequest("product", "GET", "/api/products/{sku}", think_s=1.5)
@@ -152,16 +161,25 @@ _EVERYBODY, _CUSTOMERS = ("products",), ("auth", "addresses")
 """Services that shoppers need before their first visit: products to view, and an account with an address."""
 
 
-def lacking(mix: Mapping[str, float], services: Container[str]) -> Mapping[str, tuple[str, ...]]:
-    """The journeys of the mix that a shop with these services does not support → the missing services."""
-    found = {name: tuple(key for key in services_of(name) if key not in services) for name in mix}
-    return {name: absent for name, absent in found.items() if absent}
+_SOURCES = {"products": ("{sku}", "{other_sku}", "{category}", "{word}"), "addresses": ("{address_id}",)}
+"""Service → the values that a shopper knows from it."""
+
+
+def sources_of(request: JourneyRequest) -> tuple[str, ...]:
+    """The keys of the services whose data is in the request."""
+    text = f"{request.path} {request.body}"
+    return tuple(key for key, values in _SOURCES.items() if any(value in text for value in values))
+
+
+def needs_of(journey: Journey, request: JourneyRequest) -> tuple[str, ...]:
+    """The keys of the services without which a request cannot be sent, its own first."""
+    keys = (request.service, *sources_of(request), "auth" if journey.signed_in else "")
+    return tuple(dict.fromkeys(filter(None, keys)))
 
 
 def supported(mix: Mapping[str, float], services: Container[str]) -> Mapping[str, float]:
     """The mix without the journeys that need a service which the shop does not have."""
-    absent = lacking(mix, services)
-    return {name: share for name, share in mix.items() if name not in absent}
+    return {name: share for name, share in mix.items() if all(key in services for key in services_of(name))}
 
 
 def services_of(journey: str) -> tuple[str, ...]:
@@ -169,6 +187,15 @@ def services_of(journey: str) -> tuple[str, ...]:
     chosen = JOURNEYS[journey]
     asked = (ask.service for ask in chosen.asks if ask.service)
     return tuple(dict.fromkeys((*_EVERYBODY, *(_CUSTOMERS if chosen.signed_in else ()), *asked)))
+
+
+def journeys_document(journeys: Mapping[str, Journey]) -> object:
+    """The journeys as JSON values, for the processes that send them."""
+    return msgspec.to_builtins(dict(journeys))
+
+
+def journeys_from(document: object) -> Mapping[str, Journey]:
+    return msgspec.convert(document, dict[str, Journey])
 
 
 def parse_mix(text: str, usual: Mapping[str, float] = MIX) -> Mapping[str, float]:

@@ -9,7 +9,6 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 
 from sim.checks.statistics.load_history import CPU_SHARE
-from sim.documented.load.journeys import JOURNEYS
 from sim.load.samples import LoadReport, RequestStatistics
 from sim.verdict import Status
 
@@ -53,10 +52,6 @@ class LoadVerdict:
         if any(breach.conclusive for breach in self.breaches):
             return Status.FAIL
         return Status.UNKNOWN if self.gaps else Status.PASS
-
-
-def requests_of(mix: Mapping[str, float]) -> list[str]:
-    return [request.name for name, share in mix.items() if share for request in JOURNEYS[name].asks]
 
 
 def judge_load(

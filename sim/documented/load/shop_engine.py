@@ -10,12 +10,13 @@ import tempfile
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from importlib.util import find_spec
 from random import Random
 from typing import IO, Any, Protocol, runtime_checkable
 
 from sim.clock import Clock
+from sim.documented.load.journeys import JOURNEYS, Journey, journeys_document
 from sim.documented.load.people import People
 from sim.errors import RigError
 from sim.load import child_process
@@ -45,6 +46,7 @@ class LoadSpec:
     remote: int = 0
     bind: str = ""
     users: int = 0
+    journeys: Mapping[str, Journey] = field(default_factory=lambda: JOURNEYS)
 
     @property
     def connections(self) -> int:
@@ -143,6 +145,7 @@ def locust_shop(host: str, spec: LoadSpec, clock: Clock) -> Iterator[LocustShop]
         "own": spec.workers,
         "bind": spec.bind,
         "mix": dict(spec.mix),
+        "journeys": journeys_document(spec.journeys),
         "seed": spec.seed,
         "people": spec.people.document(),
     }

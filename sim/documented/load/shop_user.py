@@ -10,6 +10,7 @@ import json
 import random
 import time
 from collections import deque
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
@@ -20,6 +21,7 @@ from locust.contrib.fasthttp import FastHttpUser
 from locust.env import Environment
 
 from sim.documented.load.arrivals import Arrivals, Slot, Visit
+from sim.documented.load.journeys import JOURNEYS, Journey
 from sim.documented.load.people import People, client_address
 from sim.documented.load.sending import FAILURES, Sender
 from sim.load.open_loop import Segment
@@ -59,10 +61,12 @@ class SharedState:
     the test and needs each request in its statistics; sim does not read those.
     """
 
-    def __init__(self, people: People, mix: dict[str, float], seed: str, number: int) -> None:
+    def __init__(
+        self, people: People, mix: dict[str, float], seed: str, number: int, journeys: Mapping[str, Journey] = JOURNEYS
+    ) -> None:
         self.people = people
         self.rng = random.Random(f"{seed}/{number}")  # noqa: S311 - reproducible, not secret
-        self.arrivals = Arrivals(mix, self.rng, len(people.customers))
+        self.arrivals = Arrivals(mix, self.rng, len(people.customers), journeys)
         self.mark = f"{self.rng.getrandbits(32):08x}"
         self.number = number
         self.ready: SimpleQueue[tuple[float, Slot]] = SimpleQueue()
@@ -275,7 +279,7 @@ class Shopper(FastHttpUser):
             headers["Host"] = host  # part of the signature, so it must not change even if the address does
             return f"{scheme}://{self.shared.people.storage.get(host, host)}{slash}{below}", ask.uploads
         if ask.body is None:
-            return path, b""
+            return path, ask.text.format_map(state.memory).encode()
         filled = {k: v.format_map(state.memory) if isinstance(v, str) else v for k, v in ask.body.items()}
         return path, json.dumps(filled).encode()
 

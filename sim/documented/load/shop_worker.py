@@ -11,6 +11,7 @@ from typing import Any
 
 from locust.env import Environment
 
+from sim.documented.load.journeys import journeys_from
 from sim.documented.load.people import People
 from sim.documented.load.shop_user import SharedState, Shopper
 from sim.load.open_loop import Segment
@@ -30,7 +31,7 @@ class ShopUser(Shopper):
 def take_order(order: dict[str, Any], number: int) -> SharedState:
     """Prepares the shoppers of worker ``number`` of ``order["workers"]``."""
     people = People.of(order["people"]).share(number, int(order["workers"]))
-    shared = SharedState(people, dict(order["mix"]), str(order["seed"]), number)
+    shared = SharedState(people, dict(order["mix"]), str(order["seed"]), number, journeys_from(order["journeys"]))
     ShopUser.shared = shared
     ShopUser.host = str(order["host"])
     return shared

@@ -12,6 +12,7 @@ from pathlib import Path
 import requests
 
 import sim.load
+from sim.cli.performance.load import load
 from tests.unit.samples.reserved_ports import reserved_port
 from tests.unit.samples.tiny_gateway import tiny_gateway
 
@@ -49,6 +50,25 @@ def test_locust_statistics_list_each_request_by_name_without_failures(tmp_path: 
     assert not any(entry["num_failures"] for entry in stats.values())
     shown = sum(entry["num_requests"] for entry in stats.values())
     assert 30 <= shown <= len(tiny.seen)
+
+
+def test_the_lines_of_the_help_work_in_any_folder(tmp_path: Path) -> None:
+    """The shop has no route for questions, and a mix of which nothing is left ends the run."""
+    echo = next(line for line in (load.epilog or "").splitlines() if line.startswith("echo"))
+    subprocess.run(["sh", "-c", echo], cwd=tmp_path, check=True)
+    (tmp_path / "ending.py").write_text(_ENDING)
+
+    def locust(mix: str) -> subprocess.CompletedProcess[str]:
+        words = ["-f", "shoppers.py,ending.py", "--headless", "--host", tiny.url, "--json", "--rate=30", f"--mix={mix}"]
+        command = [sys.executable, "-m", "locust", *words]
+        return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=60, check=False)
+
+    with tiny_gateway() as tiny:
+        tiny.status = lambda _method, path: 404 if path.startswith(("/api/questions", "/api/sav")) else None
+        searched, refused = locust("search"), locust("ticket")
+    assert searched.returncode == 0, searched.stderr
+    assert "left out, as this shop has no service questions: questions" in searched.stderr
+    assert (refused.returncode, "no service sav" in refused.stderr) == (2, True)
 
 
 def test_locust_web_form_has_defaults_that_work_at_once() -> None:

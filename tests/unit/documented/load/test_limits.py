@@ -9,7 +9,7 @@ import pytest
 from sim.checks.statistics.histogram import Latencies, merged
 from sim.cli.performance.load_summary import lines, saturation_note
 from sim.documented.load.journeys import JOURNEYS, MIX
-from sim.documented.load.limits import LoadLimits, judge_load, requests_of
+from sim.documented.load.limits import LoadLimits, judge_load
 from sim.load.samples import LoadReport, RequestStatistics
 from sim.verdict import Status
 
@@ -18,6 +18,10 @@ _BROWSING = RequestStatistics("browse", "products", 5000, 0, Latencies([0.01] * 
 
 def _checkouts(good: int, errors: int = 0, latency_s: float = 0.05) -> RequestStatistics:
     return RequestStatistics("checkout", "orders", good + errors, errors, Latencies([latency_s] * good))
+
+
+def _requests_of(*journeys: str) -> list[str]:
+    return [request.name for name in journeys for request in JOURNEYS[name].asks]
 
 
 def _report(*kinds: RequestStatistics, late_s: float = 0.0, cut_short: bool = False) -> LoadReport:
@@ -61,7 +65,7 @@ def test_verdict_follows_the_evidence_and_fits_80_columns(report: LoadReport, st
     verdict = judge_load(
         report,
         LoadLimits(1.0, {95: 100, 99: 200}),
-        requests_of(MIX),
+        _requests_of(*MIX),
         saturated=bool(saturation_note(report)),
         needs_whole_mix=False,
     )
@@ -75,6 +79,6 @@ def test_verdict_follows_the_evidence_and_fits_80_columns(report: LoadReport, st
 def test_chosen_journey_passes_only_when_all_its_requests_were_sent(not_sent: tuple[str, ...], status: Status) -> None:
     kinds = [replace(_BROWSING, name=ask.name) for ask in JOURNEYS["checkout"].asks if ask.name not in not_sent]
     verdict = judge_load(
-        _report(*kinds), LoadLimits(1.0, {}), requests_of({"checkout": 1}), saturated=False, needs_whole_mix=True
+        _report(*kinds), LoadLimits(1.0, {}), _requests_of("checkout"), saturated=False, needs_whole_mix=True
     )
     assert (verdict.status, verdict.not_sent) == (status, not_sent)
