@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
@@ -18,6 +18,7 @@ from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.checks.outages import Outage, outages
 from sim.checks.recovery import RECOVERY_DEADLINE_S, STEADY_SHARE, lasted, recovery, share_confirmed, to_ms
+from sim.documented.checks.causes import absent
 from sim.documented.checks.sales import Sales, check_sales
 from sim.history import Observation, Outcome, only
 from sim.scenario import Evidence
@@ -39,9 +40,10 @@ KINDS: Mapping[str, str] = {
 """Service → a request that only this service answers, from its own database."""
 
 
-def probed_services(topology: Topology) -> Mapping[str, str]:
-    """The requests whose service is in the topology."""
-    return {kind: path for kind, path in KINDS.items() if kind in topology.services}
+def probed_services(topology: Topology, without: Container[str] = ()) -> Mapping[str, str]:
+    """The requests whose service is in the topology. ``without``: the deployments that were not started."""
+    started = {key for key, service in topology.services.items() if service.name not in without}
+    return {kind: path for kind, path in KINDS.items() if kind in started}
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +70,8 @@ def judge_blast_radius(limits: BlastLimits) -> Callable[[Evidence], Verdict]:
             dependent = {
                 service for outage in found for service in dependent_services(evidence.topology, outage.target)
             }
-            _check_services(seen, found, dependent, limits, findings, kinds=probed_services(evidence.topology))
+            kinds = probed_services(evidence.topology, without=absent(seen))
+            _check_services(seen, found, dependent, limits, findings, kinds=kinds)
             if limits.budget:
                 _check_budget(seen, found[0].from_s, evidence.topology, findings)
         return findings.verdict(lambda numbers: _pass_reason(numbers, found))
