@@ -6,6 +6,7 @@ import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from sim.checks import operations as ops
@@ -20,6 +21,7 @@ from .shoppers import Shopper, administrator, patiently, sign_in
 
 _POLL_S = 0.25
 _PAGE = 100
+_MAIL_STEPS = frozenset({"notify", "notify-cancellation"})
 _OUR_FAULT = frozenset({"401", "429"})
 """An expired token and the rate limit say nothing about the data."""
 
@@ -134,6 +136,9 @@ class Sale:
         self.staff.ask("DELETE", f"/api/products/{self.sku}")
 
     def _settled(self, shoppers: Sequence[Shopper], deadline_s: float) -> list[Mapping[str, Any]]:
+        started = {server.facts["service"] for server in self.context.plan.of_kind("service")}
+        if "newsletters" in self.context.topology.services.keys() - started:
+            return self._settled_but_for_mail(shoppers, deadline_s)
         return poll(
             lambda: [item for s in shoppers for item in self._all(s, "/api/orders")],
             self.context.clock,
@@ -141,6 +146,21 @@ class Sale:
             satisfied=lambda orders: all(item["settled"] for item in orders),
             poll_s=_POLL_S * 4,
         )
+
+    def _settled_but_for_mail(self, shoppers: Sequence[Shopper], deadline_s: float) -> list[Mapping[str, Any]]:
+        """An order waits for its e-mail for ever on a stack that has not started the service which sends it."""
+        ends_s = self.context.clock.now_s() + deadline_s
+
+        def is_finished(shopper: Shopper, order_id: str) -> bool:
+            order = done(self._get(shopper, f"/api/orders/{order_id}"))
+            pending = {step["step"] for step in order["steps"] if step["status"] == "pending"}
+            return order["state"] != "placed" and pending <= _MAIL_STEPS
+
+        for shopper in shoppers:
+            for item in list(self._all(shopper, "/api/orders")):
+                left_s = max(0.0, ends_s - self.context.clock.now_s())
+                until(self.context, partial(is_finished, shopper, item["order_id"]), left_s, _POLL_S)
+        return [item for shopper in shoppers for item in self._all(shopper, "/api/orders")]
 
     def _all(self, shopper: Shopper, path: str) -> Iterator[Mapping[str, Any]]:
         after: str | None = ""
