@@ -11,6 +11,7 @@ from sim.scenario import Scenario, ScenarioContext
 
 from .broker.broker_drills import wait
 from .checks.restoring import CLUSTER, QUEUES, SERVERS, check_restored
+from .consumed_queues import QueuesBefore
 
 _DEADLINE_S = 60.0
 _OURS = "sim."
@@ -21,30 +22,22 @@ def with_restore(scenario: Scenario) -> Scenario:
     """The scenario, followed by restoring the platform. After an interrupt by the user this is skipped."""
 
     def run(context: ScenarioContext) -> None:
-        kept = _queues_with_the_users_dead_letters(context)
+        before = QueuesBefore.read(context)
         try:
             scenario.run(context)
         except Exception:
-            _restore(context, kept)
+            _restore(context, before)
             raise
-        _restore(context, kept)
+        _restore(context, before)
 
     return replace(scenario, run=run, judge=check_restored(scenario.judge))
 
 
-def _queues_with_the_users_dead_letters(context: ScenarioContext) -> frozenset[str]:
-    """On a stack that belongs to the user, a dead letter from before the drill may be the only copy of a message."""
-    if context.reset is not None or not context.plan.of_kind("rabbitmq"):
-        return frozenset()
-    depths = context.servers.broker().depths()
-    return frozenset(name for name, messages in depths.items() if messages and name.endswith(_DEAD_LETTERS))
-
-
-def _restore(context: ScenarioContext, kept: frozenset[str]) -> None:
+def _restore(context: ScenarioContext, before: QueuesBefore) -> None:
     _see(context, SERVERS, lambda: _stopped(context))
     if context.plan.of_kind("rabbitmq"):
         _see(context, CLUSTER, lambda: _missing_members(context))
-        _see(context, QUEUES, lambda: _clean_queues(context, kept))
+        _see(context, QUEUES, lambda: _clean_queues(context, before))
     else:
         for what in (CLUSTER, QUEUES):
             context.record(ops.REST, what, Outcome.OK, message="this stack has no broker", took_s=0.0)
@@ -83,17 +76,18 @@ def _missing_members(context: ScenarioContext) -> str:
     return "; ".join(f"{node} does not see {', '.join(others)}" for node, others in missing.items() if others)
 
 
-def _clean_queues(context: ScenarioContext, kept: frozenset[str]) -> str:
+def _clean_queues(context: ScenarioContext, before: QueuesBefore) -> str:
     """Delete test queues, purge dead letters caused by drills, and report queues that services have yet to empty.
 
-    The queues in ``kept`` stay as they are.
+    On a stack that belongs to the user, a dead letter from before the drill may be the only copy of a message.
     """
     broker = context.servers.broker()
+    kept = {name for name, messages in before.depths.items() if messages and name.endswith(_DEAD_LETTERS)}
     depths = {name: messages for name, messages in broker.depths().items() if name not in kept}
     for name, messages in depths.items():
         if name.startswith(_OURS):
             broker.delete_queue(name)
         elif messages and name.endswith(_DEAD_LETTERS):
             broker.purge(name)
-    filled = {name: n for name, n in depths.items() if n and not name.startswith(_OURS)}
+    filled = {name: n for name, n in depths.items() if not name.startswith(_OURS) and before.is_behind(name, n)}
     return ", ".join(f"{name} holds {n}" for name, n in filled.items())

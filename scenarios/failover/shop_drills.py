@@ -7,11 +7,14 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 
+from sim.checks import operations as ops
 from sim.checks.recovery import RECOVERY_DEADLINE_S
+from sim.documented.checks import causes
 from sim.documented.checks.blast_radius import BlastLimits, dependent_services, judge_blast_radius, probed_services
 from sim.documented.load.probing import RepeatedRequest, probing
 from sim.errors import RigError, SimError
 from sim.faults.kill import Kill
+from sim.history import Outcome
 from sim.load.pacing import Progress
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocols.http_protocol import HttpReply
@@ -54,14 +57,15 @@ Victim = Callable[[ScenarioContext], tuple[str, Callable[[], bool]]]
 def _run(context: ScenarioContext, victim: Victim, watched_per_s: float, pause_s: float) -> None:
     sale = Sale.of(context, _STOCK)
     target, ready = victim(context)
-    kinds = _watched(context, target)
+    paths = _probed(context)
+    kinds = _watched(context, target, tuple(paths))
     with ThreadPoolExecutor(2) as pool:
         people = list(pool.map(lambda _: enrol(context), range(_SHOPPERS + 1 + len(kinds))))
     shoppers, (prober, *watching) = people[:_SHOPPERS], people[_SHOPPERS:]
     addresses = [sale.equip(shopper) for shopper in shoppers]
     watched = dict(zip(kinds, watching, strict=True))
     with (
-        probing(context, _questions(probed_services(context.topology), watched, prober, watched_per_s)) as progress,
+        probing(context, _questions(paths, watched, prober, watched_per_s)) as progress,
         buying(sale, list(zip(shoppers, addresses, strict=True))) as crowd,
     ):
         _wait_for_first_sale(sale)
@@ -84,10 +88,21 @@ def _wait_for_first_sale(sale: Sale) -> None:
         poll(lambda: sale.on_hand() < _STOCK, sale.context.clock, deadline_s=_FIRST_SALE_S, poll_s=0.25, retry=SimError)
 
 
-def _watched(context: ScenarioContext, target: str) -> tuple[str, ...]:
+def _probed(context: ScenarioContext) -> Mapping[str, str]:
+    """The request to each service that this stack has started. The judge is told of the others."""
+    topology, started = context.topology, {server.app for server in context.plan.servers}
+    absent = [
+        name for name in (topology.services[key].name for key in probed_services(topology)) if name not in started
+    ]
+    if unrecorded := sorted(set(absent) - causes.absent(context.history.of(context.scenario))):
+        kinds = sorted({server.kind for server in context.plan.servers})
+        context.record(ops.ABSENT, "", Outcome.OK, servers=unrecorded, kinds=kinds)
+    return probed_services(topology, without=absent)
+
+
+def _watched(context: ScenarioContext, target: str, kinds: tuple[str, ...]) -> tuple[str, ...]:
     """The kinds of request that depend on the killed server; if none does, all kinds, to see which are affected."""
     dependent = dependent_services(context.topology, target)
-    kinds = tuple(probed_services(context.topology))
     return tuple(kind for kind in kinds if kind in dependent) or kinds
 
 

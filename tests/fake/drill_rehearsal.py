@@ -33,6 +33,11 @@ def _plan(kinds: frozenset[ServerKind], environment: str) -> Plan:
     return build_plan(topology(), environment, fake_images(topology()), "192.0.2.0/24", kinds=kinds)
 
 
+def plan_of(only: tuple[str, ...]) -> Plan:
+    """The plan of ``sim up --only``."""
+    return build_plan(topology(), "development", fake_images(topology()), "192.0.2.0/24", only=only)
+
+
 @dataclass(frozen=True, slots=True)
 class Drill:
     """One finished run: the observations, the result, and the platform as the scenario left it."""
@@ -53,11 +58,11 @@ def run(
     seed: int = 1,
     election_s: float = 0.4,
     environment: str = "development",
+    only: tuple[str, ...] = (),
 ) -> Drill:
     clock = SteppedClock()
-    platform = FakePlatform(
-        topology(), _plan(frozenset(scenario.needs), environment), clock, seed, election_s=election_s
-    )
+    plan = plan_of(only) if only else _plan(frozenset(scenario.needs), environment)
+    platform = FakePlatform(topology(), plan, clock, seed, election_s=election_s)
     if sabotage is not None:
         sabotage(platform)
     history = History()

@@ -9,6 +9,7 @@ from sim.scenario import Scenario
 from sim.topology.model import Topology
 from sim.topology.names import chosen_environment, deployment_names, server_names
 from sim.topology.plan.model import Plan
+from sim.topology.programs import programs
 
 
 def fitted_to(scenario: Scenario, topology: Topology, plan: Plan) -> Scenario:
@@ -18,11 +19,12 @@ def fitted_to(scenario: Scenario, topology: Topology, plan: Plan) -> Scenario:
 
 
 def part_of(topology: Topology, plan: Plan) -> Topology:
-    """The topology with only the stack's services and databases, to check a scenario's requirements against."""
+    """The topology with only the stack's services, databases and PDBs, to check a scenario's requirements against."""
     apps = {server.app for server in plan.servers}
     services = {key: service for key, service in topology.services.items() if service.name in apps}
     databases = {key: database for key, database in topology.databases.items() if database.deployment in apps}
-    return topology.model_copy(update={"services": services, "databases": databases})
+    budgets = tuple(budget for budget in topology.disruption_budgets if programs(topology)[budget.service].name in apps)
+    return topology.model_copy(update={"services": services, "databases": databases, "disruption_budgets": budgets})
 
 
 def lacking_for_all(scenario: Scenario, topology: Topology, plan: Plan) -> Iterator[str]:
