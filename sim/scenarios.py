@@ -16,8 +16,17 @@ if TYPE_CHECKING:  # type checkers do not follow __path__, and know the modules 
     from scenarios.throughput.capacity_model import capacity_model
     from scenarios.throughput.checks.capacity_model import judge_capacity_model
     from scenarios.throughput.requests import requests_of
+    from scenarios.throughput.shop_load import people_for
 
-__all__ = ["SCENARIOS", "capacity_model", "coverage", "judge_capacity_model", "requests_of", "scenarios_for"]
+__all__ = [
+    "SCENARIOS",
+    "capacity_model",
+    "coverage",
+    "judge_capacity_model",
+    "people_for",
+    "requests_of",
+    "scenarios_for",
+]
 __path__ = [str(Path(__file__).parents[1] / "scenarios")]
 
 _DEFINED_IN = {
@@ -26,6 +35,7 @@ _DEFINED_IN = {
     "coverage": "alerts.coverage",
     "capacity_model": "throughput.capacity_model",
     "judge_capacity_model": "throughput.checks.capacity_model",
+    "people_for": "throughput.shop_load",
     "requests_of": "throughput.requests",
 }
 

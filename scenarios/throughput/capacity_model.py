@@ -2,10 +2,18 @@
 
 from __future__ import annotations
 
+import math
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from dataclasses import replace
+
 from sim.checks import operations as ops
+from sim.checks.statistics.load_steps import FEWEST
 from sim.documented.capacity.stack_model import LOW_SHARE
 from sim.documented.capacity.stations import MANY_THREADS, ONE_THREAD
 from sim.documented.load.journeys import JOURNEYS, MIX, supported
+from sim.documented.load.mix import ShopMix
+from sim.documented.load.shop_engine import ShopEngine
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 
@@ -19,13 +27,19 @@ from .shop_load import shoppers
 _SLEEPS, _SLEEP_S = 40, 0.0005
 _CALM_S = 4.0
 _SINGLE_THREADED = frozenset({"gateway", "service", "redis"})
+_Load = Callable[[ScenarioContext, float], AbstractContextManager[ShopEngine]]
 
 
-def capacity_model(ladder: Ladder = STANDARD) -> Scenario:
+def capacity_model(ladder: Ladder = STANDARD, mix: ShopMix | None = None, load: _Load = shoppers) -> Scenario:
+    """A calibration brings its ``mix``, and the ``load`` that sends it. It begins lower: an image may be slow."""
+    lowest_per_s = float(math.ceil(1.5 * FEWEST / ladder.step_s))
+    if mix is not None and lowest_per_s < ladder.rates_per_s[0]:
+        ladder = replace(ladder, rates_per_s=(lowest_per_s, *ladder.rates_per_s))
+
     def run(context: ScenarioContext) -> None:
         _record_clock(context)
         _record_limits(context)
-        _record_visits(context)
+        _record_visits(context, mix)
         seen = take_over_steps(context)
         if seen:
             write_levels_of(context, seen)
@@ -34,7 +48,7 @@ def capacity_model(ladder: Ladder = STANDARD) -> Scenario:
             return
         rest(context)
         reaching = ladder.reaching(context)
-        with shoppers(context, reaching.rates_per_s[-1]) as engine:
+        with load(context, reaching.rates_per_s[-1]) as engine:
             reaching.climb(context, engine, Meter(context))
 
     return Scenario(
@@ -59,11 +73,11 @@ def capacity_model(ladder: Ladder = STANDARD) -> Scenario:
     )
 
 
-def _record_visits(context: ScenarioContext) -> None:
+def _record_visits(context: ScenarioContext, given: ShopMix | None) -> None:
     """Record the average visit of the request mix: its number of requests and the pauses between them."""
-    mix = supported(MIX, context.topology.services)
+    mix = given.shares if given else supported(MIX, context.topology.services)
     whole = sum(mix.values())
-    asks = {name: JOURNEYS[name].asks for name in mix}
+    asks = {name: (given.journeys if given else JOURNEYS)[name].asks for name in mix}
     context.record(
         ops.MIX,
         "",
