@@ -11,13 +11,21 @@ from pathlib import Path
 import click
 
 from sim.cli import options
-from sim.documented.capacity.calibration import Calibration, default_calibration, read_calibration
-from sim.documented.capacity.findings import CapacityFinding, findings, unmeasured
+from sim.documented.capacity.calibration import HOW_TO_CALIBRATE, Calibration, read_calibration
+from sim.documented.capacity.findings import CapacityFinding, findings, not_predicted
 from sim.documented.capacity.forecast import CapacityModel, Forecast
 from sim.documented.capacity.run_calibration import calibration_of_run
-from sim.documented.capacity.stations import deployments
-from sim.documented.report.capacity import document, lines, milliseconds, percent, rate, sources, verdict
-from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, BadInput
+from sim.documented.report.capacity import (
+    basis_document,
+    document,
+    lines,
+    milliseconds,
+    percent,
+    rate,
+    sources,
+    verdict,
+)
+from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 from sim.report.folders import LATEST, find_run
 from sim.topology.load import read_topology_file
 from sim.topology.model import EnvironmentName
@@ -49,11 +57,13 @@ _WIDTH = 80
     "--calibration",
     type=click.Path(path_type=Path),
     metavar="PATH",
-    help="Measured costs: a file that --calibrate wrote, or a run's folder. Default: the last of this machine, else"
-    " sim's own.",
+    help="Measured costs: a file that --calibrate wrote, or a run's folder. Default: the last of this machine.",
 )
-@click.option("--calibrate", is_flag=True, help="Load a running stack to its limit; save and use the costs.")
-@click.option("--on", "stack", metavar="STACK", help="Which stack to measure on. Default: the only one.")
+@click.option(
+    "--calibrate", is_flag=True, help="Load your images on a running stack to their limit; save and use the costs."
+)
+@options.stack_option
+@click.option("--on", "earlier_stack", hidden=True)
 @options.json_option
 @click.pass_context
 def capacity(
@@ -66,12 +76,15 @@ def capacity(
     calibration: Path | None,
     calibrate: bool,
     stack: str | None,
+    earlier_stack: str | None,
     as_json: bool,
 ) -> None:
     """Predict what a load needs: pods, latency, what saturates first, which HPA maximum has no effect.
 
-    It is based on CPU time measured on the servers that ran, not on the documented images: treat it as an
-    estimate. Without --rps or --users, it covers 100 to 1,000,000 users. Exit 1 when the load exceeds capacity.
+    It is an estimate from the CPU time that --calibrate has measured, for your images and the servers that they use,
+    and never for a stand-in. Without --rps or --users, it covers 100 to 1,000,000 users.
+
+    Exit 1 when the load exceeds capacity, and 3 when the calibration has only stand-ins.
     """
     if not all(math.isfinite(load) for load in (rps, users) if load is not None):
         raise BadInput("The load must be a number.", next_step="sim capacity --rps 5000")
@@ -79,13 +92,17 @@ def capacity(
         raise BadInput("A load is either a rate or a number of users.", next_step="one of --rps and --users")
     if calibrate and calibration is not None:
         raise BadInput("--calibrate measures what --calibration gives.", next_step="omit one of them")
+    stack = stack or earlier_stack
     if stack and not calibrate:
-        raise BadInput("--on names a stack to measure on.", next_step="add --calibrate")
-    measured = _new_calibration(stack) if calibrate else _stored_calibration(calibration)
+        raise BadInput("--stack names a stack to measure on.", next_step="add --calibrate")
     topology = read_topology_file(topology_path).topology
     bound_s = topology.gateway.objectives.p99_s
     environment = chosen_environment(topology, environment, "production")
-    platform = CapacityModel(deployments(topology, environment), measured)
+    measured = _new_calibration(stack) if calibrate else _stored_calibration(calibration)
+    platform = CapacityModel.of(topology, environment, measured)
+    if not platform.predicts_anything:
+        _print_no_forecast(platform, environment, as_json=as_json)
+        context.exit(EXIT_UNKNOWN)
     if rps is None and users is None:
         _sweep(platform, environment, bound_s, as_json=as_json)
         context.exit(EXIT_PASS)
@@ -97,7 +114,7 @@ def capacity(
         answer = document(forecast, found, measured, environment=environment, p99_bound_s=bound_s, users=shoppers)
         click.echo(json.dumps(answer, indent=2, ensure_ascii=False))
     else:
-        _print(forecast, found, measured, environment=environment, bound_s=bound_s, shoppers=shoppers)
+        _print(forecast, found, platform, environment=environment, bound_s=bound_s, shoppers=shoppers)
     carried = not forecast.overrun and forecast.latency.p99_s <= bound_s
     context.exit(EXIT_PASS if carried else EXIT_PLATFORM_FAILED)
 
@@ -108,7 +125,12 @@ def _stored_calibration(path: Path | None) -> Calibration:
     from sim.documented.capacity.saved_calibrations import latest_calibration  # noqa: PLC0415 - imported only when needed
 
     kept = latest_calibration()
-    return read_calibration(kept) if kept is not None else default_calibration()
+    if kept is None:
+        raise BadInput(
+            "There is no calibration: sim predicts only from the measured costs of your images.",
+            next_step=HOW_TO_CALIBRATE,
+        )
+    return read_calibration(kept)
 
 
 def _new_calibration(stack: str | None) -> Calibration:
@@ -117,10 +139,21 @@ def _new_calibration(stack: str | None) -> Calibration:
     return calibrate_on(stack)
 
 
+def _print_no_forecast(platform: CapacityModel, environment: str, *, as_json: bool) -> None:
+    found = not_predicted(platform)
+    if as_json:
+        answer = {"environment": environment, "carried": None, "deployments": []}
+        click.echo(json.dumps(answer | basis_document(found, platform.calibration), indent=2, ensure_ascii=False))
+        return
+    click.secho("UNKNOWN: the calibration has no costs of your images in this topology.", bold=True)
+    _print_findings(found, platform.calibration)
+    click.echo(_wrap(f"Try: {HOW_TO_CALIBRATE}", "", "  "))
+
+
 def _print(
     forecast: Forecast,
     found: tuple[CapacityFinding, ...],
-    measured: Calibration,
+    platform: CapacityModel,
     *,
     environment: str,
     bound_s: float,
@@ -128,9 +161,10 @@ def _print(
 ) -> None:
     latency = forecast.latency
     click.echo(f"{rate(forecast.rate_per_s)} requests/s ({rate(shoppers)} concurrent users), {environment}")
-    click.secho(verdict(forecast, bound_s), bold=True)
+    click.secho(_wrap(verdict(forecast, bound_s, is_whole=not platform.left_out), ""), bold=True)
+    what = "CPU time and waiting in them" if platform.has_stand_ins else "Latency"
     click.echo(
-        f"Latency: mean {milliseconds(latency.mean_s)}, p95 {milliseconds(latency.p95_s)},"
+        f"{what}: mean {milliseconds(latency.mean_s)}, p95 {milliseconds(latency.p95_s)},"
         f" p99 {milliseconds(latency.p99_s)}"
     )
     shown, idle = lines(forecast)
@@ -144,17 +178,21 @@ def _print(
         click.echo(_wrap(f"no requests in this mix: {', '.join(row.deployment.name for row in idle)}", "  "))
     cluster = forecast.cluster
     click.echo(
-        f"\nCluster: {cluster.pods} pods request {cluster.request_cores:.1f} cores and"
+        f"\nPredicted: {cluster.pods} pods request {cluster.request_cores:.1f} cores and"
         f" {cluster.request_memory_bytes / 2**30:.1f} GiB (limits {cluster.limit_cores:.1f} cores,"
         f" {cluster.limit_memory_bytes / 2**30:.1f} GiB)"
     )
-    _print_findings(found, measured)
+    _print_findings(found, platform.calibration)
 
 
 def _print_findings(found: Sequence[CapacityFinding], measured: Calibration) -> None:
     for finding in found:
-        click.echo(_wrap(f"{finding.kind.value}: {', '.join(finding.names)} {finding.text}", "- ", "  "))
+        click.echo(_wrap(f"{finding.kind.value}: {_listed(finding.names)} {finding.text}", "- ", "  "))
     click.secho(_wrap(sources(measured), ""), dim=True)
+
+
+def _listed(names: Sequence[str]) -> str:
+    return names[0] if len(names) == 1 else f"each of {', '.join(names)}"
 
 
 def _wrap(text: str, first: str, rest: str | None = None) -> str:
@@ -181,7 +219,7 @@ def _sweep(platform: CapacityModel, environment: str, bound_s: float, *, as_json
         ]
         click.echo(json.dumps(answer, indent=2, ensure_ascii=False))
         return
-    click.echo(f"{environment}, users with the default journey mix\n")
+    click.echo(f"{environment}, users with the calibrated journeys\n")
     click.echo(f"{'shoppers':>9} {'requests/s':>10} {'p99':>11} {'pods':>4} {'cores':>5}  busiest, of its limit")
     for users, forecast in forecasts.items():
         busiest = max(forecast.rows, key=lambda row: row.utilisation)
@@ -199,4 +237,4 @@ def _sweep(platform: CapacityModel, environment: str, bound_s: float, *, as_json
             "",
         )
     )
-    _print_findings(unmeasured(platform), platform.calibration)
+    _print_findings(not_predicted(platform), platform.calibration)

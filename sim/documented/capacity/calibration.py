@@ -6,7 +6,6 @@ import functools
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from importlib import resources
 from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
@@ -16,7 +15,7 @@ from sim.errors import BadInput
 from sim.support.stored_files import read_text
 
 SCHEMA = 1
-DEFAULT_FILE = "measured.json"
+HOW_TO_CALIBRATE = "sim up with your service (sim docs own-services), then sim capacity --calibrate"
 _AGAIN = "sim capacity --calibrate measures the costs again"
 
 
@@ -24,8 +23,7 @@ _AGAIN = "sim capacity --calibrate measures the costs again"
 class Visit:
     """One kind of visit: its weight in the mix, its requests and pauses, and the cost of one request.
 
-    ``cpu_s`` by deployment is the mean over this visit's requests, including work done later. ``machine_cpu_s`` is the
-    total of all deployments and the load generator.
+    ``cpu_s`` by deployment is the mean over this visit's requests, including work done later.
     """
 
     weight: float
@@ -33,7 +31,6 @@ class Visit:
     think_s: float
     sampled: int
     cpu_s: Mapping[str, float]
-    machine_cpu_s: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +45,10 @@ class Latency:
 
 @dataclass(frozen=True, slots=True)
 class Calibration:
-    """``idle_cores`` and ``memory_bytes`` by deployment, for one idle pod; ``fidelity`` by component."""
+    """``idle_cores`` and ``memory_bytes`` by deployment, for one idle pod; ``fidelity`` by component.
+
+    ``journeys``: the names of those that were sent; empty for the shop's usual mix.
+    """
 
     measured_at: str
     host: str
@@ -60,8 +60,8 @@ class Calibration:
     visits: Mapping[str, Visit]
     idle_cores: Mapping[str, float]
     memory_bytes: Mapping[str, int]
-    machine_idle_cores: float = 0.0
     notes: tuple[str, ...] = ()
+    journeys: tuple[str, ...] = ()
     schema: int = field(default=SCHEMA)
 
     @property
@@ -87,9 +87,6 @@ class Calibration:
             for deployment, cpu_s in self.visits[name].cpu_s.items():
                 spent[deployment] = spent.get(deployment, 0.0) + share * cpu_s
         return spent
-
-    def machine_cpu_s(self) -> float:
-        return sum(share * self.visits[name].machine_cpu_s for name, share in self.shares().items())
 
     def to_json(self) -> str:
         return json.dumps(plain(self), sort_keys=True, indent=2, ensure_ascii=False, allow_nan=False) + "\n"
@@ -129,12 +126,6 @@ def _inconsistency(found: Calibration) -> str:
 
 def read_calibration(path: Path) -> Calibration:
     return parse_calibration(read_text(path), str(path))
-
-
-def default_calibration() -> Calibration:
-    """The calibration that is part of sim, measured on the stand-ins; it contains its host and date."""
-    text = resources.files("sim.documented.capacity").joinpath(DEFAULT_FILE).read_text(encoding="utf-8")
-    return parse_calibration(text, DEFAULT_FILE)
 
 
 @functools.cache

@@ -7,9 +7,15 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from sim.documented.capacity.forecast import CapacityModel, Forecast
+from sim.documented.capacity.stand_ins import Unpredicted
 
 _HALVINGS = 40
 _WORTH_SAYING = 1.0001
+_NOT_PREDICTED = {
+    Unpredicted.STAND_IN: "may saturate sooner: a stand-in ran in its place, so nothing is predicted for it",
+    Unpredicted.LOADED_BY_STAND_INS: "may saturate sooner: stand-ins gave it work, so nothing is predicted for it",
+    Unpredicted.UNMEASURED: "may saturate sooner: the calibrated stack had nothing of that name",
+}
 
 
 class CapacityProblem(StrEnum):
@@ -19,7 +25,9 @@ class CapacityProblem(StrEnum):
     SINGLE = "cannot be scaled"
     LIMIT = "limit too small"
     MEMORY = "memory"
-    UNMEASURED = "not measured"
+    STAND_IN = Unpredicted.STAND_IN.value
+    LOADED_BY_STAND_INS = Unpredicted.LOADED_BY_STAND_INS.value
+    UNMEASURED = Unpredicted.UNMEASURED.value
     NO_TRAFFIC = "no traffic in this mix"
 
 
@@ -33,9 +41,8 @@ class CapacityFinding:
 
 
 def findings(platform: CapacityModel, forecast: Forecast, p99_bound_s: float) -> tuple[CapacityFinding, ...]:
-    """The findings by importance: unknown costs, what limits the platform, useless maxima, idle deployments."""
+    """The findings by importance: what limits the platform, unused maxima, idle deployments, unknown costs."""
     found = [
-        *unmeasured(platform),
         *_stops(platform, forecast),
         *_limits(platform, forecast, p99_bound_s),
         *_maxima(platform, forecast),
@@ -48,15 +55,16 @@ def findings(platform: CapacityModel, forecast: Forecast, p99_bound_s: float) ->
                 CapacityProblem.NO_TRAFFIC, idle, "receives no requests in this mix, so its capacity is unknown"
             )
         )
-    return tuple(found)
+    return (*found, *not_predicted(platform))
 
 
-def unmeasured(platform: CapacityModel) -> list[CapacityFinding]:
-    """Deployments that were added or renamed after the calibration."""
-    costs = platform.calibration.cpu_s()
-    names = tuple(name for name in platform.deployments if name not in costs)
-    text = "may saturate sooner than all others: the calibration has no cost by that name (sim capacity --calibrate)"
-    return [CapacityFinding(CapacityProblem.UNMEASURED, names, text)] if names else []
+def not_predicted(platform: CapacityModel) -> list[CapacityFinding]:
+    """The deployments that the calibration says nothing about, by the reason."""
+    found = []
+    for why, text in _NOT_PREDICTED.items():
+        if names := tuple(name for name, reason in platform.left_out.items() if reason is why):
+            found.append(CapacityFinding(CapacityProblem(why.value), names, text))
+    return found
 
 
 def _stops(platform: CapacityModel, forecast: Forecast) -> list[CapacityFinding]:
@@ -64,12 +72,15 @@ def _stops(platform: CapacityModel, forecast: Forecast) -> list[CapacityFinding]
     deployment, ceiling = row.deployment, forecast.ceiling_per_s
     if math.isinf(ceiling):
         return []
+    first = "first of those predicted" if platform.left_out else "first"
     if deployment.autoscaler:
-        text = f"saturates first, at {ceiling:.0f} requests/s with all its {deployment.most_pods} pods"
+        text = f"saturates {first}, at {ceiling:.0f} requests/s with all its {deployment.most_pods} pods"
         kind = CapacityProblem.LIMITING
     else:
         pods = "its one pod" if deployment.pods == 1 else f"its {deployment.pods} pods"
-        text = f"saturates first, at {ceiling:.0f} requests/s: nothing scales {pods} of {deployment.pod_cores:g} cores"
+        text = (
+            f"saturates {first}, at {ceiling:.0f} requests/s: nothing scales {pods} of {deployment.pod_cores:g} cores"
+        )
         kind = CapacityProblem.SINGLE
     if forecast.rate_per_s * _WORTH_SAYING > ceiling:
         needed = platform.load(deployment.name, deployment.most_pods)
@@ -83,7 +94,9 @@ def _limits(platform: CapacityModel, forecast: Forecast, p99_bound_s: float) -> 
     alone = platform.at_most().latency(0.0)
     if alone.p99_s <= p99_bound_s:
         return []
-    slow = sorted((r for r in forecast.rows if r.deployment.pod_cores < 1), key=lambda r: r.deployment.pod_cores)
+    slow = sorted(
+        (r for r in forecast.rows if r.cpu_s > 0 and r.deployment.pod_cores < 1), key=lambda r: r.deployment.pod_cores
+    )
     names = tuple(r.deployment.name for r in slow[:3])
     promised = f"{1000 * p99_bound_s:.0f} ms is the objective"
     text = f"a single request takes {1000 * alone.p99_s:.0f} ms (p99) under these CPU limits; {promised}"
@@ -112,8 +125,7 @@ def _maxima(platform: CapacityModel, forecast: Forecast) -> list[CapacityFinding
             )
             found.append(CapacityFinding(CapacityProblem.UNREACHABLE, (deployment.name,), text))
     if never:
-        theirs = "its maximum is" if len(never) == 1 else "their maxima are"
-        text = f"still at the minimum when {forecast.bottleneck} saturates: {theirs} pointless"
+        text = f"is still at its minimum when {forecast.bottleneck} saturates: its maximum is never used"
         found.append(CapacityFinding(CapacityProblem.NEVER_ACTS, tuple(never), text))
     return found
 

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from sim.documented.capacity.calibration import Calibration, Latency
 from sim.documented.capacity.network import Network, StationLoad
 from sim.documented.capacity.scaling import settled_pods
-from sim.documented.capacity.stations import Deployment, Station
+from sim.documented.capacity.stand_ins import Unpredicted, unpredicted
+from sim.documented.capacity.stations import Deployment, Station, deployments
+from sim.topology.model import EnvironmentName, Topology
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +31,7 @@ class ForecastRow:
 
 @dataclass(frozen=True, slots=True)
 class ClusterResources:
-    """The total requests and limits of all pods."""
+    """The total requests and limits of the predicted deployments' pods."""
 
     pods: int
     request_cores: float
@@ -61,10 +63,36 @@ class Forecast:
 
 @dataclass(frozen=True, slots=True)
 class CapacityModel:
-    """The deployments, and the cost of an average request for each."""
+    """The deployments for which it predicts, and the cost of an average request for each."""
 
     deployments: Mapping[str, Deployment]
     calibration: Calibration
+    left_out: Mapping[str, Unpredicted] = field(default_factory=dict)
+
+    @classmethod
+    def of(cls, topology: Topology, environment: EnvironmentName, calibration: Calibration) -> CapacityModel:
+        left_out = unpredicted(topology, calibration)
+        predicted = {name: found for name, found in deployments(topology, environment).items() if name not in left_out}
+        return cls(predicted, calibration, left_out)
+
+    @property
+    def predicts_anything(self) -> bool:
+        costs = self.calibration.cpu_s()
+        return any(costs.get(name) for name in self.deployments)
+
+    @property
+    def has_stand_ins(self) -> bool:
+        """Whether the measured response times include those of stand-ins."""
+        return Unpredicted.STAND_IN in self.left_out.values()
+
+    def base_latency(self) -> Latency:
+        """At a low rate. Behind a stand-in, only the CPU time of the predicted deployments is known."""
+        measured = self.calibration.latency
+        if not self.has_stand_ins:
+            return measured
+        costs = self.calibration.cpu_s()
+        own_s = min(measured.mean_s, sum(costs.get(name, 0.0) for name in self.deployments))
+        return Latency(own_s, own_s, own_s, own_s)
 
     def pods_at(self, name: str, rate_per_s: float) -> int:
         deployment, measured = self.deployments[name], self.calibration
@@ -79,7 +107,7 @@ class CapacityModel:
         return StationLoad(Station.of(cores, pods), self.calibration.cpu_s().get(name, 0.0), idle_cores)
 
     def network(self, pods: Mapping[str, int]) -> Network:
-        return Network({name: self.load(name, pods[name]) for name in self.deployments}, self.calibration.latency)
+        return Network({name: self.load(name, pods[name]) for name in self.deployments}, self.base_latency())
 
     def at_most(self) -> Network:
         """The network with every autoscaler at its maximum."""
@@ -131,4 +159,4 @@ class CapacityModel:
 
     def _turn_s(self) -> float:
         """The time between two requests of a shopper: the response time plus the think time."""
-        return self.calibration.think_s_per_request + self.calibration.latency.mean_s
+        return self.calibration.think_s_per_request + self.base_latency().mean_s

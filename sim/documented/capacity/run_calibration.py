@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from sim.documented.capacity.calibration import Calibration
+from sim.documented.capacity.costs import calibration_from_history
 from sim.documented.capacity.demands import TooLittleError
-from sim.documented.capacity.stack_model import calibration_from_history
 from sim.documented.checks.judging import grouped
 from sim.documented.record import RECORD_FILE, read_record
 from sim.engine.host_facts import Host

@@ -6,20 +6,17 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from statistics import median
-from typing import Any
 
-from sim.checks.operations import LEVEL, LIMITS, MACHINE, MIX, REST
+from sim.checks.operations import LIMITS, MACHINE, MIX, REST
 from sim.checks.statistics.load_history import loads
 from sim.checks.statistics.load_steps import STEP
-from sim.documented.capacity.calibration import Calibration, Latency, Visit
+from sim.documented.capacity.calibration import Latency
 from sim.documented.capacity.demands import BEYOND, Demands, Level, TooLittleError, demands_of, levels_of
 from sim.documented.capacity.network import Network, StationLoad
 from sim.documented.capacity.stations import Station
 from sim.history import Observation, Outcome, only
 
 THE_MACHINE = "the machine"
-CARRIED_SHARE = 0.8
-"""The share of the offered rate that must be answered while CPU is measured. A step's last responses come later."""
 MOST_UNEVEN = 20.0
 """Longer waits are caused by a stall, not by the rate."""
 LOW_SHARE = 2 / 3
@@ -138,43 +135,3 @@ def _network(
 def _load(station: Station, demands: Demands, share: float, idle_cores: float) -> StationLoad:
     cpu_s = share * demands.whole_cpu_s
     return StationLoad(station, cpu_s, idle_cores, demands.efficiency_slope, cpu_s / demands.most_efficiency)
-
-
-def _carried(level: Mapping[str, Any]) -> bool:
-    """Rates that were not carried are excluded: an overloaded platform has different costs."""
-    answered_per_s = int(level["answered"]) / float(level["duration_s"])
-    return answered_per_s >= CARRIED_SHARE * float(level["rate_per_s"])
-
-
-def calibration_from_history(observations: Sequence[Observation], **where: Any) -> Calibration:
-    """Builds a calibration with one average visit, for predictions about other platform sizes.
-
-    Costs are those of the highest rate used: a pod of a larger platform does not receive more. Raises TooLittleError.
-
-    ``where``: ``measured_at``, ``host``, ``environment``, ``fidelity``, ``notes``.
-    """
-    carried = {o.detail["rate_per_s"] for o in only(observations, LEVEL) if _carried(o.detail)}
-    found = build_stack_model([o for o in observations if o.op != LEVEL or o.detail["rate_per_s"] in carried])
-    mix = only(observations, MIX)[0].detail
-    pods: dict[str, list[Mapping[str, Any]]] = {}
-    for o in only(observations, REST):
-        pods.setdefault(str(o.detail["deployment"]), []).append(o.detail)
-    top_cpu_s = found.demands.cpu_s_at(found.costed[-1].answered_per_s)
-    visit = Visit(
-        weight=1.0,
-        requests=float(mix["requests"]),
-        think_s=float(mix["think_s"]),
-        sampled=sum(level.answered for level in found.costed),
-        cpu_s={name: round(share * top_cpu_s, 9) for name, share in found.demands.shares.items()},
-        machine_cpu_s=round(top_cpu_s, 9),
-    )
-    return Calibration(
-        cores=found.cores,
-        rate_per_s=found.costed[-1].rate_per_s,
-        latency=found.costed[0].latency,
-        visits={"mix": visit},
-        idle_cores={name: sum(float(d["cores"]) for d in each) / len(each) for name, each in pods.items()},
-        memory_bytes={name: max(int(d["memory_bytes"]) for d in each) for name, each in pods.items()},
-        machine_idle_cores=sum(found.idle_cores.values()),
-        **where,
-    )

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 
 from sim.topology.fields import Resources
 from sim.topology.model import Autoscaler, EnvironmentName, Topology
+from sim.topology.programs import programs
 
 OTHERS = "others"
-_GATEWAY_ROW = "gateway"
 ONE_THREAD = 1
 MANY_THREADS = 64
 
@@ -68,18 +68,18 @@ def deployments(topology: Topology, environment: EnvironmentName) -> Mapping[str
     chosen = topology.environments[environment]
     found: dict[str, Deployment] = {}
     limits = chosen.limits
-    apps = {topology.gateway.name: _GATEWAY_ROW, **{s.name: key for key, s in topology.services.items()}}
-    for name, key in apps.items():
+    for key, program in programs(topology).items():
+        name, memory_bytes = program.name, program.memory_bytes or limits.memory_bytes
         row = row_of(topology, key) if chosen.autoscaling else None
         found[name] = Deployment(
             name=name,
             pods=row.min_replicas if row else chosen.replicas,
-            # One process with one interpreter: its threads wait in parallel, but only one computes at a time.
-            threads=ONE_THREAD,
+            # How many cores an image can use is not measured: as many as its limit grants, and without a limit one.
+            threads=MANY_THREADS if limits.cpu_cores else ONE_THREAD,
             limit_cores=limits.cpu_cores,
             request_cores=limits.cpu_cores or 0.0,
-            limit_memory_bytes=limits.memory_bytes,
-            request_memory_bytes=limits.memory_bytes or 0,
+            limit_memory_bytes=memory_bytes,
+            request_memory_bytes=memory_bytes or 0,
             autoscaler=row,
         )
     for database in topology.databases.values():

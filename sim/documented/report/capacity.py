@@ -59,8 +59,8 @@ def milliseconds(seconds: float) -> str:
     return f"{1000 * seconds:.0f} ms" if math.isfinite(seconds) else "unbounded"
 
 
-def verdict(forecast: Forecast, p99_bound_s: float) -> str:
-    """The answer in one sentence."""
+def verdict(forecast: Forecast, p99_bound_s: float, *, is_whole: bool) -> str:
+    """The answer in one sentence. ``is_whole``: every deployment of the platform is predicted."""
     if forecast.overrun:
         most = min(forecast.sustained_per_s, forecast.ceiling_per_s)
         return (
@@ -70,15 +70,15 @@ def verdict(forecast: Forecast, p99_bound_s: float) -> str:
     if forecast.latency.p99_s > p99_bound_s:
         took = milliseconds(forecast.latency.p99_s)
         return f"Within capacity, but too slow: p99 {took}, objective {milliseconds(p99_bound_s)}."
-    return f"Within capacity and {milliseconds(p99_bound_s)}, up to {rate(forecast.sustained_per_s)} requests/s."
+    within = "Within capacity" if is_whole else "The deployments below are within capacity"
+    return f"{within} and {milliseconds(p99_bound_s)}, up to {rate(forecast.sustained_per_s)} requests/s."
 
 
 def sources(calibration: Calibration) -> str:
-    """Where the costs were measured, how close the images were to the documented ones, and notes about them."""
-    fidelities = sorted(set(calibration.fidelity.values()))
-    near = f"; {', '.join(fidelities)}" if fidelities else ""
-    parts = (f"Costs measured {calibration.measured_at[:10]} on {calibration.host}{near}.", *calibration.notes)
-    return " ".join(parts)
+    """Where the costs were measured, with which requests, and notes about them."""
+    journeys = ", ".join(calibration.journeys) or "the shop's usual mix"
+    where = f"Costs measured {calibration.measured_at[:10]} on {calibration.host}"
+    return " ".join((f"{where}; the requests are those of {journeys}.", *calibration.notes))
 
 
 def document(
@@ -108,6 +108,13 @@ def document(
             "limit_cores": round(forecast.cluster.limit_cores, 3),
             "limit_memory_bytes": forecast.cluster.limit_memory_bytes,
         },
+        **basis_document(found, calibration),
+    }
+
+
+def basis_document(found: Sequence[CapacityFinding], calibration: Calibration) -> dict[str, Any]:
+    """The part of the document that needs no forecast."""
+    return {
         "findings": [{"kind": f.kind.value, "names": list(f.names), "text": f.text} for f in found],
         "calibration": {
             "measured_at": calibration.measured_at,
@@ -115,6 +122,7 @@ def document(
             "environment": calibration.environment,
             "fidelity": dict(calibration.fidelity),
             "notes": list(calibration.notes),
+            "journeys": list(calibration.journeys),
         },
     }
 

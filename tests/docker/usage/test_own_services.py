@@ -144,12 +144,26 @@ def test_a_reset_keeps_the_migration_and_the_queue(laravel: Project) -> None:
 
 
 def test_the_drill_gives_a_verdict_about_the_service(laravel: Project) -> None:
-    laravel.output(f"sim drill service-products --on {laravel.stack} --yes")
+    laravel.output(f"sim drill service-products --stack {laravel.stack} --yes")
     result = json.loads((laravel.folder / "reports/latest/record.json").read_text())["scenarios"][0]
     assert (result["verdict"], result["about"], result["numbers"]["lost"]) == ("PASS", "yours", 0)
     assert result["numbers"]["database_outage_s"] > 4
     assert "leader_outage_s" in result["numbers"]
     laravel.output("sim judge reports/latest")
+
+
+def test_load_sends_the_requests_of_its_drill_and_none_of_the_shops(laravel: Project) -> None:
+    load = json.loads(laravel.run("sim load --rate 4 --duration 5s --workers 1 --json").stdout)
+    assert (set(load["kinds"]), load["errors"]) == ({"write products", "read products"}, {})
+    assert "product" in load["left_out"]["products-service does not keep the services' contract"]
+
+
+def test_capacity_is_predicted_for_it_and_not_for_the_stand_in_gateway(laravel: Project) -> None:
+    forecast = json.loads(laravel.output("sim capacity --calibrate --rps 5 --json"))
+    costs_ms = {row["name"]: row["cpu_ms_per_request"] for row in forecast["deployments"]}
+    assert costs_ms["products-service"] > 0
+    assert "api-gateway" not in costs_ms
+    assert "api-gateway" in next(one["names"] for one in forecast["findings"] if one["kind"] == "stand-in")
 
 
 def test_hints_can_be_pasted_where_another_stack_is_meant(laravel: Project) -> None:

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from sim.documented.capacity.calibration import default_calibration, parse_calibration, read_calibration
+from sim.documented.capacity.calibration import parse_calibration, read_calibration
 from sim.errors import BadInput
-from tests.unit.documented.capacity.costs_sample import calibration
+from tests.unit.documented.capacity.costs_sample import RELEASED, calibration
 
 _SAMPLE = calibration({"api-gateway": 0.002, "rabbitmq-cluster": 0.001})
 
@@ -57,10 +57,7 @@ def test_file_that_is_no_calibration_is_refused(text: str) -> None:
         parse_calibration(text, "costs.json")
 
 
-def test_packaged_calibration_records_its_source_and_enough_samples() -> None:
-    own = default_calibration()
-    assert own.measured_at
-    assert own.host
-    assert own.fidelity["service"] == "stand-in"
-    assert all(visit.sampled >= 50 for visit in own.visits.values())
-    assert 0.001 < sum(own.cpu_s().values()) < 1
+def test_calibration_of_an_earlier_release_opens() -> None:
+    earlier = read_calibration(RELEASED)
+    assert earlier.cpu_s()["products-service"] == pytest.approx(0.000670522)
+    assert (earlier.fidelity["service"], earlier.journeys) == ("stand-in", ())

@@ -10,12 +10,14 @@ import pytest
 from click.testing import CliRunner, Result
 
 from sim.cli.performance.capacity import capacity
-from sim.documented.capacity.calibration import default_calibration
 from sim.documented.capacity.run_calibration import SCENARIO
+from sim.documented.capacity.saved_calibrations import save_calibration
+from sim.documented.capacity.stations import deployments
 from sim.errors import BadInput
 from sim.history import History
 from sim.support.stored_files import HISTORY_FILE
-from tests.unit.documented.capacity.costs_sample import calibration
+from sim.topology.load import load_topology
+from tests.unit.documented.capacity.costs_sample import RELEASED, calibration
 from tests.unit.documented.capacity.levels_sample import at_rest, level, limits
 from tests.unit.documented.comparison.builds import build, write_build
 
@@ -42,7 +44,7 @@ def test_exit_code_and_text_tell_whether_the_load_is_carried(costs: str, rate: s
     assert max(map(len, result.output.splitlines())) <= 80
 
 
-def test_json_output_is_one_document_with_all_deployments(costs: str) -> None:
+def test_json_output_is_one_document_with_the_measured_deployments(costs: str) -> None:
     """An infinite latency is null."""
     result = _sim_capacity("--rps", "5000", "--calibration", costs, "--json")
     document = json.loads(result.stdout)
@@ -50,7 +52,7 @@ def test_json_output_is_one_document_with_all_deployments(costs: str) -> None:
     assert document["carried"] is False
     assert document["latency"]["p99_ms"] is None
     assert document["bottleneck"] == {"name": "products-service-mysql", "ceiling_per_s": 500.0}
-    assert len(document["deployments"]) == 28
+    assert {row["name"] for row in document["deployments"]} == _COSTS.keys()
     assert document["calibration"]["fidelity"]["service"] == "stand-in"
     assert {"cannot be scaled", "unreachable maximum"} <= {f["kind"] for f in document["findings"]}
 
@@ -58,12 +60,32 @@ def test_json_output_is_one_document_with_all_deployments(costs: str) -> None:
 @pytest.mark.parametrize("load", [(), ("--rps", "100")])
 def test_a_renamed_service_is_called_unmeasured_and_not_idle(tmp_path: Path, load: tuple[str, ...]) -> None:
     costs, renamed = tmp_path / "costs.json", tmp_path / "renamed.json"
-    costs.write_text(default_calibration().to_json(), encoding="utf-8")
+    costs.write_text(calibration(dict.fromkeys(deployments(load_topology(), "production"), 0.001)).to_json(), "utf-8")
     renamed.write_text(costs.read_text(encoding="utf-8").replace('"orders-service"', '"sales"'), encoding="utf-8")
     assert "not measured" not in _sim_capacity(*load, "--calibration", str(costs)).output
     output = _sim_capacity(*load, "--calibration", str(renamed)).output
     assert "not measured: orders-service may saturate" in output
     assert output.replace("orders-service-mysql", "").count("orders-service") == 1
+
+
+def test_without_a_calibration_of_the_users_nothing_is_predicted(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    refused = _sim_capacity("--rps", "300").exception
+    assert isinstance(refused, BadInput)
+    assert "sim capacity --calibrate" in refused.next_step
+    save_calibration("20261103T090000Z", calibration(_COSTS).to_json())
+    assert _sim_capacity("--rps", "300").exit_code == 0
+
+
+@pytest.mark.parametrize("load", [(), ("--rps", "500")])
+def test_a_calibration_of_stand_ins_is_unknown_and_names_them(load: tuple[str, ...]) -> None:
+    assert _sim_capacity(*load, "--calibration", str(RELEASED)).output.startswith("UNKNOWN")
+    result = _sim_capacity(*load, "--calibration", str(RELEASED), "--json")
+    document = json.loads(result.stdout)
+    assert (result.exit_code, document["carried"], document["deployments"]) == (3, None, [])
+    assert [finding["kind"] for finding in document["findings"]] == ["stand-in", "loaded by stand-ins"]
 
 
 def test_without_a_given_load_five_loads_are_forecast(costs: str) -> None:
@@ -104,7 +126,9 @@ def test_costs_are_read_from_a_run_folder_and_refused_if_it_has_none(tmp_path: P
     "words",
     [
         ("--rps", "1", "--users", "1"),
-        ("--rps", "1", "--on", "there"),
+        ("--rps", "1", "--stack", "there"),
+        ("--calibrate", "--stack", "nowhere"),
+        ("--calibrate", "--on", "nowhere"),
         ("--calibrate", "--calibration", "costs.json"),
         ("--rps", "1", "--calibration", "/nowhere/costs.json"),
         ("--rps", "1", "--topology", "/nowhere/platform.yaml"),

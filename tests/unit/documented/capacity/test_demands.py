@@ -6,8 +6,9 @@ import math
 
 import pytest
 
+from sim.documented.capacity.costs import calibration_from_history
 from sim.documented.capacity.demands import BEYOND, TooLittleError, demands_of, levels_of
-from sim.documented.capacity.stack_model import MOST_UNEVEN, THE_MACHINE, build_stack_model, calibration_from_history
+from sim.documented.capacity.stack_model import MOST_UNEVEN, THE_MACHINE, build_stack_model
 from sim.history import Observation
 from tests.unit.documented.capacity.levels_sample import (
     GENERATOR_CPU_S,
@@ -150,7 +151,6 @@ def test_history_gives_a_calibration_with_one_kind_of_visit() -> None:
     )
     assert found.cpu_s()["api-gateway"] == pytest.approx(0.015)
     assert found.cpu_s()["rabbitmq-cluster"] == pytest.approx(0.03)
-    assert found.machine_cpu_s() == pytest.approx(REQUEST_CPU_S)
     assert found.idle_cores["rabbitmq-cluster"] == pytest.approx(0.02)
     assert found.requests_per_visit == pytest.approx(3.5)
     assert found.think_s_per_request == pytest.approx(4.0 / 3.5)

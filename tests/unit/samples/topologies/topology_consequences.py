@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from sim.documented.capacity import scaling
-from sim.documented.capacity.calibration import default_calibration
 from sim.documented.capacity.forecast import CapacityModel
 from sim.documented.capacity.stations import deployments
 from sim.documented.record import ContradictionRow
@@ -19,6 +18,7 @@ from sim.scenarios import scenarios_for
 from sim.topology.model import Topology
 from sim.topology.plan.zones import zones
 from tests.memory.images import fake_images
+from tests.unit.documented.capacity.costs_sample import calibration
 from tests.unit.samples.report_sample import sample_record
 from tests.unit.samples.topologies.plan_sample import SUBNET, images
 
@@ -38,7 +38,7 @@ def derive_everything(topology: Topology) -> None:
     # A result that an earlier test left in the cache would be returned without reading the autoscaler's fields.
     scaling._settled.cache_clear()
     for environment in topology.environments:
-        CapacityModel(deployments(topology, environment), default_calibration()).forecast(100, 1.0)
+        CapacityModel(deployments(topology, environment), calibration({"api-gateway": 0.001})).forecast(100, 1.0)
     for contradiction in topology.contradictions:
         ContradictionRow.of(contradiction)
     no_observations = Evidence((), topology, "development", fake_images(topology))
