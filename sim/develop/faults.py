@@ -30,7 +30,7 @@ from sim.verify.drills.survey import read_pdbs
 from sim.verify.drills.table import chosen_drills
 from sim.verify.steps.drill_site import survey_for_drills, with_connections
 
-_DOCUMENTED_ONLY = {"image-change": "rollout", "disk-full": "pause"}
+_DOCUMENTED_ONLY = {"image-change": "rollout", "disk-full": "hang"}
 """Each with the nearest that there is."""
 
 

@@ -117,7 +117,9 @@ FAULTS: Mapping[str, FaultKind] = {
     "kill": FaultKind("kill -9 the process", _each(Kill)),
     "stop": FaultKind("stop it with SIGTERM", _each(Terminate)),
     "restart": FaultKind("stop it with SIGTERM and restart it immediately", _each(Restart), stays=False),
-    "pause": FaultKind("freeze its processes", _each(lambda target, _: Pause(target))),
+    "hang": FaultKind(
+        "freeze its processes", lambda ask, _p, _t, _r: _together(ask, [Pause(t, name=ask.fault) for t in ask.targets])
+    ),
     "crash-loop": FaultKind("kill it after every restart", _each(CrashLoop), stays=False),
     "zone-loss": FaultKind("kill every pod of a zone", _zone_loss, of_zone=True),
     "drain": FaultKind("evict a zone's pods as far as their PDBs allow", _drain, of_zone=True),
@@ -214,7 +216,7 @@ def _check_range(option: str, value: float) -> None:
 
 def kind_of(name: str, kinds: Mapping[str, FaultKind] = ALL_FAULTS) -> FaultKind:
     """Raises BadInput that suggests similar names."""
-    name = "pause" if name == "hang" else name
+    name = "hang" if name == "pause" else name  # its name in release 0.7.0, and that of its class
     if name not in kinds:
         near = difflib.get_close_matches(name, kinds, n=3) or kinds
         raise BadInput(f"No fault is called {name!r}.", next_step=f"one of {', '.join(near)}")
