@@ -28,7 +28,7 @@ _ZONE = re.compile(r"[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?")  # a label'
 
 def _cluster_option(command: options.Command) -> options.Command:
     text = "Which cluster, when several are up. Default: the only one."
-    return click.option("--stack", metavar="ID", help=text)(command)
+    return click.option("--stack", metavar="NAME", help=text)(command)
 
 
 @click.group()
@@ -50,7 +50,7 @@ def cluster() -> None:
 )
 @options.topology_option
 @options.server_versions_option
-@click.option("--stack", "name", default="", metavar="ID", help="Name the cluster.  [default: cluster]")
+@click.option("--stack", "name", default="", metavar="NAME", help="Name the cluster.  [default: cluster]")
 @options.json_option
 def up(
     *, nodes: int | None, zones: str | None, controllers: str, topology_path: Path | None, name: str, as_json: bool
@@ -173,7 +173,7 @@ def sync(*, application: str, prune: bool, stack: str | None) -> int:
 @click.argument("names", metavar="[NODE]...", nargs=-1)
 @click.argument("state", type=click.Choice(["off", "on"]))
 @click.option("--zone", metavar="NAME", help="All nodes of this zone.")
-@click.option("--stack", metavar="ID", help="Which cluster, when several are up. Default: the only one.")
+@click.option("--stack", metavar="NAME", help="Which cluster, when several are up. Default: the only one.")
 def power(*, names: tuple[str, ...], state: str, zone: str | None, stack: str | None) -> None:
     """Power nodes off or on. A node is killed with its pods, and Kubernetes has to detect the failure."""
     with spinner("loading"):

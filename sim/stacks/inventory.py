@@ -51,7 +51,7 @@ def resolve_stack_id(stack: str | None) -> str:
         raise BadInput(
             f"{cluster!r} is a Kubernetes cluster, and this command is for stacks of plain containers.",
             next_step="kubectl logs, exec or port-forward (sim cluster kubeconfig); "
-            f"sim status --stack {cluster}, also with --secrets; sim run --on kubernetes --reuse",
+            f"sim status --stack {cluster}, also with --secrets; sim run --stack {cluster}",
         )
     if stack:
         if stack not in known:

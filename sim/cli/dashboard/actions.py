@@ -53,7 +53,7 @@ def _run(_plan: Plan, sent: Mapping[str, str]) -> Sequence[str]:
     patterns = sent.get("scenarios", "").split()
     if not patterns or not all(map(_PATTERN.fullmatch, patterns)):
         raise BadInput("Expected names of scenarios, such as failover/cache-*.", next_step="sim list")
-    return ("run", *patterns, "--reuse", "--report", sent["reports"])
+    return ("run", *patterns, "--report", sent["reports"])
 
 
 ACTIONS: Mapping[str, Callable[[Plan, Mapping[str, str]], Sequence[str]]] = {

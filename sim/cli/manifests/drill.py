@@ -59,7 +59,7 @@ def is_drill(name: str) -> bool:
 def list_drills(stack_id: str) -> None:
     for name, drill in _DRILLS.items():
         click.echo(wrapped(drill.does, f"{name:<12}", " " * 12))
-    click.echo(f"\nsim drill NAME runs one on stack {stack_id}; workloads may follow the name.")
+    click.echo(f"\nsim drill DRILL runs one on stack {stack_id}; workloads may follow the name.")
 
 
 def require_drillable(stack_id: str, action: str, names: Sequence[str] = (), *, yes: bool) -> ManifestStack:

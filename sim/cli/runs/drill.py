@@ -13,6 +13,7 @@ from rich.console import Console
 
 from sim.cli import options
 from sim.cli.runs.run_view import DRILLS, run_output
+from sim.cli.runs.running_stack import is_on_kubernetes, note_running_stack, running_stack_option
 from sim.cli.runs.runtime import runtime_option
 from sim.cli.terminal.spinner import say
 from sim.documented.backends.preparing import StackOptions
@@ -53,15 +54,15 @@ _HEADINGS = {
 
 
 @click.command()
-@click.argument("name", required=False, metavar="[NAME]")
+@click.argument("name", required=False, metavar="[DRILL]")
 @click.argument("workloads", nargs=-1, metavar="[WORKLOAD]…")
+@running_stack_option
 @click.option(
     "--on",
-    "--stack",
-    "stack",
-    metavar="STACK",
-    callback=options.note_stack,
-    help="Use a running stack (sim up) instead of starting one.",
+    default="containers",
+    show_default=True,
+    metavar=f"[{'|'.join(options.BACKEND_NAMES)}]",
+    help="Start plain containers, or a Kubernetes cluster with the rendered overlay.",
 )
 @click.option("--yes", is_flag=True, help="Do not ask before injecting faults into a running stack.")
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="The random seed, to repeat a drill.")
@@ -85,22 +86,21 @@ def drill(
     name: str | None,
     workloads: tuple[str, ...],
     stack: str | None,
+    on: str,
     yes: bool,
     seed: int | None,
     runtime: str,
     reports: Path,
     topology_path: Path | None,
 ) -> None:
-    """Inject a fault and watch its effect on clients. Without NAME: list the drills.
+    """Inject a fault and watch its effect on clients. Without DRILL: list the drills.
 
     On a stack of sim up PATH the drills are those of sim verify: sim drill kill rabbitmq.
     """
-    from sim.stacks.inventory import meant_manifests  # noqa: PLC0415 - slow to load
+    from sim.stacks.inventory import meant_manifests, resolve_stack_id  # noqa: PLC0415 - slow to load
 
-    if stack and (runtime != "docker" or options.names_topology()):
-        what = "--topology" if runtime == "docker" else f"--runtime {runtime}"
-        raise BadInput(f"{what} would change nothing on a stack that is up.", next_step=f"omit {what} or --on")
-    if runtime == "docker" and (own := meant_manifests(stack)):
+    stack, backend = _place(context, stack, on, runtime)
+    if backend == "docker" and (own := meant_manifests(stack)):
         from sim.cli.manifests.drill import is_drill, list_drills, run_drill  # noqa: PLC0415
 
         if name is None:
@@ -108,14 +108,16 @@ def drill(
             return
         if stack or workloads or is_drill(name):
             context.exit(run_drill(own, name, workloads, seed=seed, reports=reports / "verify", yes=yes))
+    if stack and backend == "docker":
+        resolve_stack_id(stack)  # before any complaint about a drill that this stack may have had
     if workloads:
-        raise BadInput("Only a stack of your own manifests has workloads.", next_step="sim up PATH, or --stack ID")
+        raise BadInput("Only a stack of your own manifests has workloads.", next_step="sim up PATH, or --stack NAME")
     if name is None:
-        _list(reports, _drills(topology_path, stack))
+        _list(reports, _drills(topology_path, stack, backend))
         return
     # The drill of a service of the user's is known from the topology alone, and needs none of the other services.
     key = _short(name).removeprefix(_OF_A_SERVICE) if _short(name).startswith(_OF_A_SERVICE) else ""
-    chosen = _chosen(name, _drills(topology_path, stack) if key else _drills(None, None))
+    chosen = _chosen(name, _drills(topology_path, stack, backend) if key else _drills(None, None, backend))
     only = (GATEWAY_KEY, _short(chosen.name).removeprefix(_OF_A_SERVICE)) if key and not stack else ()
     if stack and not yes:
         _ask(chosen, stack)
@@ -126,11 +128,11 @@ def drill(
             options=StackOptions(topology_path, "", only),
             reports=reports,
             seed=seed,
-            backend=runtime,
+            backend=backend,
             reuse=stack is not None,
             stack=stack,
             watched=True,
-            to_repeat=_to_repeat(stack, only, topology_path),
+            to_repeat=_to_repeat(stack, backend, only, topology_path),
             named=frozenset({chosen.name}),
             accepted=Accepted.read(),
         )
@@ -143,12 +145,27 @@ def drill(
     context.exit(exit_code(record.verdict))
 
 
-def _to_repeat(stack: str | None, only: Sequence[str], topology_path: Path | None) -> tuple[str, ...]:
+def _place(context: click.Context, stack: str | None, on: str, runtime: str) -> tuple[str | None, str]:
+    """Returns the running stack, if one is named, and the backend. Raises BadInput for options that contradict."""
+    if on not in options.BACKEND_NAMES:  # in release 0.7.0, --on named the stack
+        if stack:
+            raise BadInput(f"--on takes {' or '.join(options.BACKEND_NAMES)}, not {on!r}.", next_step="omit --on")
+        stack, on = note_running_stack(context, click.Option(["--on"]), on), "containers"
+    if stack and (runtime != "docker" or options.names_topology()):
+        what = "--topology" if runtime == "docker" else f"--runtime {runtime}"
+        raise BadInput(f"{what} would change nothing on a stack that is up.", next_step=f"omit {what} or --stack")
+    if on == "kubernetes" and runtime != "docker":
+        raise BadInput("--on kubernetes names the platform to run on.", next_step=f"omit --runtime {runtime} or --on")
+    return stack, "kubernetes" if on == "kubernetes" or (stack and is_on_kubernetes(stack)) else runtime
+
+
+def _to_repeat(stack: str | None, backend: str, only: Sequence[str], topology_path: Path | None) -> tuple[str, ...]:
     """The options with which ``sim run`` tries the drill in the same place."""
     if stack:
-        return "--reuse", "--stack", stack
+        return "--stack", stack
     topology = ("--topology", str(topology_path)) if topology_path and options.names_topology() else ()
-    return *topology, *(("--only", ",".join(only)) if only else ())
+    on = ("--on", backend) if backend == "kubernetes" else ()
+    return *on, *topology, *(("--only", ",".join(only)) if only else ())
 
 
 def _list(reports: Path, drills: Mapping[str, Scenario]) -> None:
@@ -166,7 +183,7 @@ def _list(reports: Path, drills: Mapping[str, Scenario]) -> None:
             claim = shortened(scenario.claim, max(24, _columns() - width - 11))
             click.echo(f"  {name:<{width}} {duration:>6}  {claim}")
     click.echo("\nDurations: as last measured here, else on two cores; without the stack's start.")
-    click.echo("sim drill NAME starts a stack of its own; --on STACK uses one that is up.")
+    click.echo("sim drill DRILL starts a stack of its own; --stack NAME uses one that is up.")
 
 
 def _last_durations_s(reports: Path) -> dict[str, float]:
@@ -181,11 +198,11 @@ def _last_durations_s(reports: Path) -> dict[str, float]:
     return found
 
 
-def _drills(topology_path: Path | None, stack: str | None) -> dict[str, Scenario]:
+def _drills(topology_path: Path | None, stack: str | None, backend: str) -> dict[str, Scenario]:
     """Returns the drills of the stack's topology, or of the file's."""
     known = SCENARIOS
     if stack or topology_path:
-        file = BACKENDS["docker"].find(stack, None, say).file if stack else read_topology_file(topology_path)
+        file = BACKENDS[backend].find(stack, None, say).file if stack else read_topology_file(topology_path)
         known = scenarios_for(file.topology)
     return {name: scenario for name, scenario in known.items() if scenario.group == DRILLS}
 
@@ -216,7 +233,7 @@ def _ask(scenario: Scenario, stack: str) -> None:
     if not click.confirm(
         f"{scenario.name} injects faults into stack {stack} ({kinds}) and heals them afterwards. Continue?"
     ):
-        raise BadInput("No fault was injected.", next_step="answer y, or drill a stack of its own: omit --on")
+        raise BadInput("No fault was injected.", next_step="answer y, or drill a stack of its own: omit --stack")
 
 
 def _write_runbook(directory: Path, record: Record, scenario: Scenario) -> None:

@@ -12,12 +12,12 @@ def running_stack_option(command: options.Command) -> options.Command:
     return click.option(
         "--stack",
         metavar="NAME",
-        callback=_note_name,
+        callback=note_running_stack,
         help="Use that running stack (sim ls) instead of starting one.",
     )(command)
 
 
-def _note_name(context: click.Context, option: click.Parameter, stack: str | None) -> str | None:
+def note_running_stack(context: click.Context, option: click.Parameter, stack: str | None) -> str | None:
     """An empty name, as from an unset variable, must not select whichever stack is up."""
     if stack is not None and not stack.strip():
         raise BadInput("--stack is empty.", next_step="a name that sim ls lists, or omit --stack")

@@ -101,7 +101,7 @@ def print_platform(stack: ClusterStack, *, as_json: bool) -> int:
             f"The control plane and the nodes are real; the operators are stand-ins{exceptions}.",
             *(shop.lines("/api/products?limit=3" if stack.plan.of_kind("service") else "/health") if shop else ()),
             "Ports        on the pods' own addresses, which only this machine reaches",
-            f"Scenarios    sim run PATTERN --on kubernetes --reuse {named}",
+            f"Scenarios    sim run PATTERN {named}",
             f"Credentials  sim status {named} --secrets",
             f"Remove it    sim cluster down {named}",
             f"export KUBECONFIG={shlex.quote(kubeconfig)}",

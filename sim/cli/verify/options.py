@@ -208,7 +208,7 @@ _OPTIONS = (
         is_flag=True,
         help="Use the cluster that --keep has left for these manifests, if there is one: only what changed restarts.",
     ),
-    click.option("--stack", default="", metavar="ID", help="Use that stack of sim up PATH, with its data."),
+    click.option("--stack", default="", metavar="NAME", help="Use that stack of sim up PATH, with its data."),
     yes_option,
     click.option("--all", "everything", is_flag=True, help="Print every finding in full."),
     options.json_option,

@@ -5,7 +5,7 @@ Its ``backend.py`` has a subclass of ``Backend``, and imports drivers only insid
 ``tests/unit/samples/read_only`` is a small example.
 
 - Any run needs ``runtime``, and ``lacks``: each capability that it does not have, with the reason for the report.
-- ``sim run`` needs ``start``, and ``prepare`` if there are images to get. ``--reuse`` needs ``find`` and ``attach``.
+- ``sim run`` needs ``start``, and ``prepare`` if there are images to get. ``--stack`` needs ``find`` and ``attach``.
 - ``sim ls`` and ``sim down`` need ``stacks``, ``summary`` and ``remove``.
 
 The stack's ``control`` implements ``Inspection`` and the parts for the backend's capabilities. ``without(control,

@@ -146,7 +146,7 @@ class Backend(ABC):
 
     def find(self, name: str | None, topology_path: Path | None, say: Say) -> FoundStack:
         """The stack of that name, or the only one. Raises BadInput when there is none."""
-        raise BadInput(f"No {self.noun} of the runtime {self.runtime} is up.", next_step="omit --reuse")
+        raise BadInput(f"No {self.noun} of the runtime {self.runtime} is up.", next_step="omit --stack")
 
     def attach(self, found: FoundStack) -> AbstractContextManager[StackUnderTest]:
         """Use a stack that is up, and leave it up."""

@@ -102,7 +102,7 @@ def _with_usable_hint(stack_id: str, *, kept: bool) -> Iterator[None]:
         hint = for_stack(error.next_step, stack_id)
         needs_stack = hint != error.next_step
         if needs_stack and not kept:
-            hint = "again with --keep-on-failure (for a run: --keep on-failure), to look inside"
+            hint = "again with --keep-on-failure, to look inside"
         error.next_step = hint
         raise
 

@@ -22,7 +22,7 @@ from sim.topology.model import EnvironmentName, Topology
 from sim.topology.plan.model import Plan, ServerKind
 
 _LACKS: Mapping[Capability, str] = {
-    Capability.EMPTY_CLUSTER: "it needs a cluster of its own, whose namespaces it may remove: omit --reuse",
+    Capability.EMPTY_CLUSTER: "it needs a cluster of its own, whose namespaces it may remove: omit --stack",
     Capability.PLANNED_SERVERS: "it is not made for a cluster, where the overlay configures servers and names",
     Capability.BARE_NETWORK: "it tests sim's policy engine on a network of its own, and nothing of the cluster",
     Capability.STOCK_SERVERS: "it starts a container of its own, and tests nothing of the cluster",

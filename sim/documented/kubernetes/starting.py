@@ -103,7 +103,7 @@ def wait_for_jobs(stack: ClusterStack, applied: Sequence[Object]) -> None:
 
 
 def _not_ready(stack: ClusterStack, server: ServerSpec, pod: Object | None, waited_s: float) -> NotReady:
-    api, next_step = stack.cluster.api, "--keep-on-failure (sim run: --keep on-failure), then kubectl describe"
+    api, next_step = stack.cluster.api, "--keep-on-failure, then kubectl describe"
     if pod is None:  # admission refused it, which its ReplicaSet tells
         evidence = "\n".join(["", *last_events(api, server.namespace, server.app)])
         return NotReady(server.name, waited_s, "it has no pod", evidence=evidence, next_step=next_step)

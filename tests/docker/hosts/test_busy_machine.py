@@ -53,7 +53,7 @@ def _busy_loops(per_core: int) -> Iterator[None]:
 
 
 def _measured(reports: Path) -> dict[str, Any]:
-    subprocess.run([*SIM, "run", "--reuse", "--stack", _STACK, "--report", str(reports), _SCENARIO], check=False)
+    subprocess.run([*SIM, "run", "--stack", _STACK, "--report", str(reports), _SCENARIO], check=False)
     (result,) = json.loads((reports / "latest" / "record.json").read_text())["scenarios"]
     return result
 

@@ -100,7 +100,7 @@ def test_imported_images_run_as_recorded_with_a_limit_on_open_files(engine: Thro
     _sim(engine, "images", "import", str(tmp_path / "images.tar"))
     _sim(engine, "up", "--only", "auth-service-mysql", "--stack", "store")
     try:
-        _sim(engine, "run", "conformance/images-on-record", "--reuse", "--stack", "store", cwd=tmp_path)
+        _sim(engine, "run", "conformance/images-on-record", "--stack", "store", cwd=tmp_path)
         (server,) = engine.client.containers.list(filters={"label": ["sim.role=server", "sim.kind=mysql"]})
         limits = server.exec_run(["sh", "-c", "ulimit -Sn; ulimit -Hn"]).output.split()
         assert list(map(int, limits)) == [min(OPEN_FILES, own_hard_limit())] * 2

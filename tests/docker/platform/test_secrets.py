@@ -115,7 +115,7 @@ def _containing(paths: Iterable[Path], patterns: list[str]) -> list[Path]:
 def test_no_secret_is_in_a_report_or_in_the_repository(platform: DocumentedStack, tmp_path: Path) -> None:
     """The report is of scenarios that read every secret. The stack's private folder shows that the search works."""
     patterns = _patterns(platform)
-    _sim("run", "secrets/own-only", "secrets/sync", "--reuse", "--stack", platform.id, "--report", str(tmp_path))
+    _sim("run", "secrets/own-only", "secrets/sync", "--stack", platform.id, "--report", str(tmp_path))
     report = list(tmp_path.rglob("*"))
     assert {"history.jsonl", "index.html"} <= {path.name for path in report}
     checked_out = [

@@ -49,7 +49,7 @@ def test_claims_hold_and_are_judged_alike_from_the_files(sim: Sim, patterns: tup
 
 
 def test_a_drill_loses_nothing_and_leaves_a_runbook(sim: Sim, stack: DocumentedStack, tmp_path: Path) -> None:
-    sim("drill", "broker-leader", "--on", stack.id, "--yes", "--seed", 1, "--report", tmp_path)
+    sim("drill", "broker-leader", "--stack", stack.id, "--yes", "--seed", 1, "--report", tmp_path)
     verdicts = _verdicts(tmp_path)
     assert {name: verdict for name, (verdict, _) in verdicts.items()} == {"failover/broker-leader": "PASS"}, verdicts
     assert "## What to do in production" in (tmp_path / "latest" / "runbook.md").read_text()

@@ -30,7 +30,7 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]
 
 def drilled(name: str, reports: Path) -> tuple[subprocess.CompletedProcess[str], dict[str, Any]]:
     """``sim drill NAME`` on the stack: how it ended, and its record."""
-    command = [sys.executable, "-m", "sim", "drill", name, "--on", STACK, "--yes", "--seed", "1"]
+    command = [sys.executable, "-m", "sim", "drill", name, "--stack", STACK, "--yes", "--seed", "1"]
     done = subprocess.run(
         [*command, "--report", str(reports)], check=False, capture_output=True, text=True, timeout=600
     )
@@ -53,7 +53,7 @@ def test_every_queue_of_the_definitions_has_a_replica_on_every_node(stack: Docum
 
 def test_a_drill_on_a_stack_that_is_not_there_breaks_nothing(stack: DocumentedStack, tmp_path: Path) -> None:
     """Exit code 2, the name that was asked for and one that is there; no run, no traceback."""
-    command = [sys.executable, "-m", "sim", "drill", "broker-leader", "--on", "somewhere", "--yes"]
+    command = [sys.executable, "-m", "sim", "drill", "broker-leader", "--stack", "somewhere", "--yes"]
     done = subprocess.run([*command, "--report", str(tmp_path)], check=False, capture_output=True, text=True)
     assert (done.returncode, "Traceback" in done.stderr) == (2, False), done.stderr
     assert "somewhere" in done.stderr

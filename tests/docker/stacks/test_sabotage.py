@@ -34,7 +34,7 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]
 
 def _run(reports: Path, *patterns: str) -> tuple[int, dict[str, Any]]:
     """Run scenarios on the kept stack: (exit code, record)."""
-    command = [*SIM, "run", "--reuse", "--stack", STACK, "--report", str(reports), *patterns]
+    command = [*SIM, "run", "--stack", STACK, "--report", str(reports), *patterns]
     code = subprocess.run(command, check=False).returncode
     return code, json.loads((reports / "latest" / "record.json").read_text())
 

@@ -391,7 +391,7 @@ def test_a_run_leaves_no_test_pods_on_a_kept_stack(rig: Rig, tmp_path: Path, kil
     stack = rig.name("pods")
     assert rig.up(stack).returncode == 0
     before = set(rig.left(stack))
-    arguments = ("run", "isolation/policy-both-ends", "--reuse", "--stack", stack, "--report", str(tmp_path))
+    arguments = ("run", "isolation/policy-both-ends", "--stack", stack, "--report", str(tmp_path))
 
     with rig.start(*arguments) as process:
         assert poll(lambda: "-bare-" in " ".join(rig.left(stack)), SystemClock(), deadline_s=DEADLINE_S)

@@ -63,7 +63,7 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 def test_the_promises_of_recovery_hold_on_real_servers(stack: str, tmp_path: Path) -> None:
     """Nothing acknowledged is lost; what the controls write is."""
-    _sim("run", *_SCENARIOS, "--reuse", "--stack", stack, "--seed", "1", "--report", str(tmp_path))
+    _sim("run", *_SCENARIOS, "--stack", stack, "--seed", "1", "--report", str(tmp_path))
     record: dict[str, Any] = json.loads((tmp_path / "latest" / "record.json").read_text())
     found = {one["name"]: (one["verdict"], one["reason"]) for one in record["scenarios"]}
     assert {name: verdict for name, (verdict, _) in found.items()} == dict.fromkeys(_SCENARIOS, "PASS"), found

@@ -84,7 +84,7 @@ def test_no_commit_is_lost_with_the_primary_and_a_services_client_goes_on(tmp_pa
         _transact(pool, "INSERT IGNORE INTO orders VALUES (1)")
         backup = json.loads(_sim("backup", "--stack", _STACK, "--to", str(tmp_path / "backups"), "--json"))["id"]
 
-        _sim("run", "recovery/mysql-primary-killed", "--reuse", "--stack", _STACK, "--report", str(tmp_path / "runs"))
+        _sim("run", "recovery/mysql-primary-killed", "--stack", _STACK, "--report", str(tmp_path / "runs"))
         (result,) = json.loads((tmp_path / "runs" / "latest" / "record.json").read_text())["scenarios"]
         assert (result["verdict"], result["numbers"]["lost"]) == ("PASS", 0)
         assert result["numbers"]["control_lost"] > 0

@@ -227,7 +227,7 @@ def test_a_kept_stack_has_its_data_and_no_disk_however_the_drill_ends(stack, tmp
 
     at_first = parts()
     assert [ledger(each).write("mine").outcome for each in servers] == ["OK", "OK"]
-    command = [*SIM, "run", "failover/mysql-power-loss", "--reuse", "--stack", _STACK, "--report", str(tmp_path)]
+    command = [*SIM, "run", "failover/mysql-power-loss", "--stack", _STACK, "--report", str(tmp_path)]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as run:
         if ending:
             running = {"label": [ours, on_disk]}

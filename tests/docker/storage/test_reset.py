@@ -286,7 +286,7 @@ def test_a_reset_killed_half_way_is_finished_by_the_next(
         time.sleep(0.005)
     process.send_signal(signal.SIGKILL)
     process.wait()
-    run = sim("run", "conformance/broker-plugins", "--reuse", "--stack", STACK, "--report", str(tmp_path))
+    run = sim("run", "conformance/broker-plugins", "--stack", STACK, "--report", str(tmp_path))
     assert run.returncode == EXIT_UNKNOWN
     assert "was interrupted" in run.stderr
     assert "Traceback" not in run.stderr

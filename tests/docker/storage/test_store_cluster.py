@@ -40,7 +40,7 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DocumentedStack]
 def test_damaged_shards_are_rebuilt_and_then_read_with_two_other_nodes_down(
     stack: DocumentedStack, tmp_path: Path
 ) -> None:
-    run = ("run", "recovery/store-shards-damaged", "--reuse", "--stack", stack.id, "--report", str(tmp_path))
+    run = ("run", "recovery/store-shards-damaged", "--stack", stack.id, "--report", str(tmp_path))
     subprocess.run([sys.executable, "-m", "sim", *run], check=False)
     (result,) = json.loads((tmp_path / "latest" / "record.json").read_text())["scenarios"]
     assert result["verdict"] == "PASS", result["evidence"]

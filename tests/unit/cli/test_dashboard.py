@@ -147,7 +147,7 @@ def test_form_fields_become_arguments_of_the_sim_command(
 def test_run_button_runs_scenarios_on_this_stack_into_the_listed_folder(site: _Site) -> None:
     assert site.post("run", scenarios="conformance/* alerts/calm", reports="/elsewhere").status_code == 204
     *words, folder = site.commands.started[-1]
-    assert words == ["run", "conformance/*", "alerts/calm", "--reuse", "--report"]
+    assert words == ["run", "conformance/*", "alerts/calm", "--report"]
     assert (Path(folder) / "page.html").exists()
     for refused in ("", "--strict", "conformance --scenarios=x.py"):
         assert site.post("run", scenarios=refused).status_code == 400

@@ -16,9 +16,11 @@ from sim.cli.runs.drill import drill
 from sim.cli.runs.drill_view import DrillState, LiveView, PlainView
 from sim.documented.record import Record, ScenarioResult
 from sim.documented.report.runbook import as_html, as_markdown, runbook
+from sim.errors import BadInput
 from sim.history import Observation, Outcome
 from sim.report.runbook_sections import RunbookSection
 from sim.scenarios import SCENARIOS
+from sim.stacks.saved import state
 from sim.stacks.server_rows import ServerRow
 from sim.verdict import Fidelity, Status
 from tests.unit.samples.histories.drill_histories import HEALED_S, KILLED_S, LEADER, OTHER, failover, seen, topology
@@ -177,8 +179,11 @@ def test_runbook_of_an_empty_history_says_that_nothing_was_observed() -> None:
     [
         (("broker-leadr",), "broker-leader"),
         (("broker-*",), "drills"),
-        (("broker-leader", "--on", "somewhere"), "--yes"),
-        (("broker-leader", "--on", "somewhere", "--runtime", "fake"), "--runtime fake"),
+        (("broker-leader", "--stack", "somewhere"), "No stack 'somewhere'"),
+        (("broker-leader", "--on", "somewhere"), "No stack 'somewhere'"),
+        (("kill", "rabbitmq", "--stack", "somewhere"), "No stack 'somewhere'"),
+        (("broker-leader", "--stack", ""), "--stack is empty"),
+        (("broker-leader", "--stack", "somewhere", "--runtime", "fake"), "--runtime fake"),
     ],
 )
 def test_bad_input_exits_with_2_and_one_message(
@@ -187,6 +192,13 @@ def test_bad_input_exits_with_2_and_one_message(
     done = sim("drill", *arguments, "--report", str(tmp_path))
     assert (done.returncode, "Traceback" in done.stderr) == (2, False), done.stderr
     assert expected_message in done.stderr
+
+
+@pytest.mark.parametrize("option", ["--stack", "--on"])
+def test_a_running_stack_gets_no_fault_without_consent(option: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(state, "remembered", lambda: ("dev",))
+    with pytest.raises(BadInput, match=r"(?s)on stack dev.*--yes"):
+        CliRunner().invoke(drill, ["broker-leader", option, "dev"], catch_exceptions=False)
 
 
 def test_list_names_every_drill_once_within_80_columns() -> None:

@@ -74,7 +74,7 @@ def test_bare_scenarios_stay_off_the_users_cluster() -> None:
     chosen = select(SCENARIOS, ["conformance/cache-port", "kubernetes/gitops-sync"])
     ((_, kept),), left_out = assign(chosen, places_for(Kubernetes(), _DOCUMENT, StackOptions(), running))
     assert [each.name for each in (*kept, *left_out)] == ["conformance/cache-port", "kubernetes/gitops-sync"]
-    assert "omit --reuse" in left_out[0].reason
+    assert "omit --stack" in left_out[0].reason
 
 
 def test_commands_for_stacks_say_what_to_use_on_a_cluster() -> None:
