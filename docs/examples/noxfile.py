@@ -2,7 +2,7 @@
 
     nox -s verify
     nox -s verify -- --against origin/main
-    nox -s verify -- --only 1,2 --no-server
+    nox -s verify -- --steps 1,2 --no-server
 
 In CI, have the job cache the folder .sim-cache, also when it fails.
 """

@@ -58,7 +58,7 @@ class _Commands(click.Group):
             from sim.cli.options import hint  # noqa: PLC0415 - not for --help
 
             if isinstance(error, NeedsDocumentedPlatform):
-                error.next_step = WITH_OWN_MANIFESTS.get(ctx.invoked_subcommand or "", "sim verify PATH --only 6")
+                error.next_step = WITH_OWN_MANIFESTS.get(ctx.invoked_subcommand or "", "sim verify PATH --steps 6")
             error.next_step = hint(error.next_step)
             raise
 

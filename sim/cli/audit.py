@@ -69,7 +69,7 @@ def audit(
 
     Name a deployment of sim.toml, or kustomizations, Helm charts, folders and files that are deployed together; - reads
     a pipe. The default is that of sim.toml, else the current folder if it has manifests, else the documented platform.
-    Rules and exit code are those of 'sim verify --only 1'. 'sim docs RULE' explains a rule.
+    Rules and exit code are those of 'sim verify --steps 1'. 'sim docs RULE' explains a rule.
     """
     if paths and options.names_topology():
         raise BadInput("PATH and --topology name two platforms.", next_step="give one of them")
@@ -81,7 +81,7 @@ def audit(
     if values and is_documented:
         raise BadInput("Values are given, but no Helm chart.", next_step="name the chart's folder")
     chosen = replace(
-        options_of("--only", "1"),
+        options_of("--steps", "1"),
         paths=tuple(paths),
         values=values,
         release=release,
@@ -133,7 +133,7 @@ def _folder_for_tracebacks() -> Iterator[Path]:
 def audit_manifests(root: Path, base: Path) -> Audit:
     """Audits one path without an API server, settings or accepted findings. Raises BadInput."""
     plan = plan_without_settings(Sources(paths=(root,), base=base))
-    return _run_step_one(options_of("--only", "1", "--no-server"), plan)[1]
+    return _run_step_one(options_of("--steps", "1", "--no-server"), plan)[1]
 
 
 def audit_rendered(topology_path: Path | None, environment: EnvironmentName) -> tuple[Audit, Audit]:

@@ -65,7 +65,7 @@ COMMANDS = {name: row for group in GROUPS.values() for name, row in group.items(
 WITH_OWN_MANIFESTS = {
     "alerts": "sim status, for the address of your own Prometheus",
     "backup": "sim env DATABASE, for mysqldump or pg_dump",
-    "policy": "sim verify PATH --only 4",
+    "policy": "sim verify PATH --steps 4",
     "restore": "sim shell DATABASE < dump.sql",
     "run": "sim drill, or sim verify PATH",
     "seed": "sim shell DATABASE < data.sql",

@@ -22,6 +22,14 @@ _WARN_THEMSELVES = frozenset({"reset", "status"})
 _STACK_NAME = re.compile(r"[a-z0-9][a-z0-9-]{0,30}")
 
 
+class RenamedOption(click.Option):
+    """An option whose help shows only its first name. The others are those of earlier releases."""
+
+    def get_help_record(self, ctx: click.Context) -> tuple[str, str] | None:
+        record = super().get_help_record(ctx)
+        return record and (f"{self.opts[0]} {self.metavar}", record[1])
+
+
 def topology_option(command: Command) -> Command:
     return click.option(
         "--topology",

@@ -117,7 +117,7 @@ def refuse_unreadable(unit: Unit, sources: Sources) -> None:
     if broken or not (unit.inventory.workloads or unit.inventory.operated):
         evidence = "; ".join(f"{each.location.file}:{each.location.line}: {each.message}" for each in broken[:3])
         what = "Not all manifests can be read." if broken else f"{unit.name} has no workload."
-        raise BadInput(what, evidence=evidence, next_step=f"{sources.command()} --only 1")
+        raise BadInput(what, evidence=evidence, next_step=f"{sources.command()} --steps 1")
 
 
 def _refuse_unknown(names: Collection[str], inventory: Inventory) -> None:

@@ -62,7 +62,7 @@ def start_manifests(
 
 def plan_for(manifests: Mapping[str, Any], *, as_json: bool) -> Plan:
     """With ``as_json``, nothing is asked."""
-    defaults = verify_manifests.make_context("verify", ["--only=3", "--keep", "--no-topology"]).params
+    defaults = verify_manifests.make_context("verify", ["--steps=3", "--keep", "--no-topology"]).params
     return make_plan(with_project_defaults(VerifyOptions(**{**defaults, **manifests, "as_json": as_json})))
 
 

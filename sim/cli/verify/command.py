@@ -17,7 +17,7 @@ from sim.cli.verify.options import VerifyOptions, verify_options
     groups={
         "Input": "--values --set --release --namespace --unit --topology --no-topology --env",
         "Images": "--build --pull --image --server-versions",
-        "Steps": "--only --skip --server --drills --workload --complete --url --locustfile --workers --seed",
+        "Steps": "--steps --skip --server --drills --workload --complete --url --locustfile --workers --seed",
         "Verdict": "--fix --against --since --accepted --strict",
         "Local cluster": "--keep --reuse --stack --yes --jobs --shard",
         "Your cluster": (
@@ -26,7 +26,7 @@ from sim.cli.verify.options import VerifyOptions, verify_options
         ),
         "Output": "--all --json --report --junit --sarif --markdown",
     },
-    common="--only --build --pull --image --values --drills --fix --against --keep --all",
+    common="--steps --build --pull --image --values --drills --fix --against --keep --all",
 )
 @verify_options
 def verify_manifests(**arguments: Any) -> int:
@@ -43,7 +43,7 @@ def verify_manifests(**arguments: Any) -> int:
     6 fast        the servers' write rates; HTTP load, raised until it overloads
 
     Without an argument, sim verifies the default deployment: see 'sim docs deployments'.
-    Steps 1 and 2 take seconds: --only 1,2. Exit code 1 means an error or a critical finding; with --against, that
+    Steps 1 and 2 take seconds: --steps 1,2. Exit code 1 means an error or a critical finding; with --against, that
     something got worse. See 'sim docs verify'; 'sim docs RULE' explains a finding.
     """  # noqa: D301 - the control character makes click keep the line breaks below it
     collect_garbage_rarely()

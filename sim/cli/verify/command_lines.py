@@ -16,7 +16,7 @@ _DEPLOYING = (
     *("storage_class", "disposable", "probe_image", "probe_user", "topology_path"),
 )
 """The parameters that decide what runs, and where."""
-_PRINTABLE = {"paths", "values", "release", "namespace", "units", "only", "skip", "drills", "no_topology", "server"}
+_PRINTABLE = {"paths", "values", "release", "namespace", "units", "steps", "skip", "drills", "no_topology", "server"}
 """The parameters that the terminal repeats. Another may hold a secret."""
 
 
@@ -27,7 +27,7 @@ def next_command(sources: Sources, options: VerifyOptions) -> str:
     if any(parameter.name not in _PRINTABLE for parameter in _typed_parameters()):
         return "" if options.context_name and not options.deploy else "the same command with"
     words = [sources.command()]
-    for flag, values in (("--only", options.only), ("--skip", options.skip), ("--drills", options.drills)):
+    for flag, values in (("--steps", options.steps), ("--skip", options.skip), ("--drills", options.drills)):
         if values:
             words.append(f"{flag} {','.join(split_names(*values))}")
     if options.no_topology:

@@ -34,7 +34,7 @@ def _refuse_unused_url(options: VerifyOptions, steps: Sequence[Step]) -> None:
     is_for_load = bool(options.locustfile or options.workers)
     is_used = Step.FAST in steps or (Step.SURVIVES in steps and not is_for_load)
     if options.url and not is_used:
-        raise BadInput("--url is for step 6, which is skipped.", next_step="add it to --only, or omit --url")
+        raise BadInput("--url is for step 6, which is skipped.", next_step="add it to --steps, or omit --url")
 
 
 def _refuse_misuse_of_deploy(options: VerifyOptions, steps: Sequence[Step]) -> None:

@@ -39,7 +39,7 @@ class VerifyOptions:
     since: Path | None
 
     # What runs
-    only: tuple[str, ...]
+    steps: tuple[str, ...]
     skip: tuple[str, ...]
     server: bool | None
     drills: tuple[str, ...]
@@ -111,7 +111,12 @@ _OPTIONS = (
         help="The topology's environment to compare with.",
     ),
     click.option(
-        "--only", multiple=True, metavar="STEPS", help="Run only these steps, by name or number: 1,2 or survives."
+        "--steps",
+        "--only",
+        cls=options.RenamedOption,
+        multiple=True,
+        metavar="STEPS",
+        help="Run only these steps, by name or number: 1,2 or survives.",
     ),
     click.option("--skip", multiple=True, metavar="STEPS", help="Skip these steps."),
     click.option(

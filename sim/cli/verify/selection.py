@@ -26,13 +26,13 @@ _STEPS_BY_NAME = {name: step for step in Step for name in (step.value, str(step.
 
 
 def chosen_steps(options: VerifyOptions) -> tuple[Step, ...]:
-    """Returns the steps that ``--only``, ``--skip`` and ``--no-topology`` leave. Raises BadInput if none is left."""
+    """Returns the steps that ``--steps``, ``--skip`` and ``--no-topology`` leave. Raises BadInput if none is left."""
     usual = {Step.STARTS, Step.SURVIVES} if NO_DRILLS in split_names(*options.drills) else set(Step)
-    left = (_named_steps(options.only) or usual) - _named_steps(options.skip)
+    left = (_named_steps(options.steps) or usual) - _named_steps(options.skip)
     if options.no_topology:
         left.discard(Step.DOCUMENTED)
     if not left:
-        raise BadInput("No step is left to run.", next_step="other --only or --skip; step 2 needs a topology")
+        raise BadInput("No step is left to run.", next_step="other --steps or --skip; step 2 needs a topology")
     return tuple(step for step in Step if step in left)
 
 
@@ -53,7 +53,7 @@ def chosen_drills(options: VerifyOptions, steps: Sequence[Step]) -> tuple[str, .
 
     names = tuple(dict.fromkeys("hang" if name == "pause" else name for name in split_names(*options.drills)))
     if Step.SURVIVES not in steps:
-        raise BadInput("--drills is for step 5, which is skipped.", next_step="add it to --only, or omit --drills")
+        raise BadInput("--drills is for step 5, which is skipped.", next_step="add it to --steps, or omit --drills")
     if NO_DRILLS in names:
         if len(names) > 1 or options.fix or options.against or options.shard or options.since:
             what = "--drills none only tries the journeys."
@@ -90,7 +90,7 @@ def chosen_workloads(options: VerifyOptions, steps: Sequence[Step], inventory: I
     if not options.workloads:
         return frozenset()
     if Step.SURVIVES not in steps:
-        raise BadInput("--workload is for step 5, which is skipped.", next_step="add it to --only")
+        raise BadInput("--workload is for step 5, which is skipped.", next_step="add it to --steps")
     drillable = [workload.id for workload in inventory.workloads if not workload.runs_to_completion]
     drillable += [cron_job.id for cron_job in inventory.scheduled]
     drillable += [

@@ -27,7 +27,7 @@ class RepeatCommand:
 
     def repeating(self, repeat: Repeat, seed: int) -> str:
         """The command that runs only that step, drill and workloads."""
-        parts = [self.text, f"--only {repeat.step.number}"]
+        parts = [self.text, f"--steps {repeat.step.number}"]
         if repeat.step in {Step.SURVIVES, Step.FAST}:
             parts.append(self.url)
         if repeat.step is Step.FAST:

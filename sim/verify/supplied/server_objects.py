@@ -160,7 +160,7 @@ def named_servers(servers: Sequence[OutsideServer]) -> list[SuppliedServer]:
     if len(servers) > _MAX_SERVERS:
         raise BadInput(
             f"The workloads name {len(servers)} servers outside the cluster, and sim starts at most {_MAX_SERVERS}.",
-            next_step="verify a part of the manifests, or pass --only 1,2",
+            next_step="verify a part of the manifests, or pass --steps 1,2",
         )
     supplied: list[SuppliedServer] = []
     for index, server in enumerate(servers):

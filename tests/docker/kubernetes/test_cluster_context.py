@@ -271,7 +271,7 @@ def test_a_whole_run_does_what_its_dry_run_says_and_changes_nothing(books: _Book
     }, list(found)
     predicted = found["FAIL", "writes-lost", "database", "node drained"]
     assert predicted["message"].startswith("Predicted")
-    assert f"sim verify {staging.manifests} --no-topology --only survives" in " ".join(predicted["evidence"])
+    assert f"sim verify {staging.manifests} --no-topology --steps survives" in " ".join(predicted["evidence"])
     assert "4 of 7 workloads ran their own application; 3 of 4 stateful servers were drilled" in printed
     assert_judged_alike(staging.folder / "reports/latest", code, _BOOKS_PASSWORD)
 

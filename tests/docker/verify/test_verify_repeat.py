@@ -41,14 +41,14 @@ def test_a_finding_is_repeated_debugged_and_fixed_without_starting_its_server_ag
     container["env"] = [each for each in container["env"] if each["name"] != "DEFECTS"]
     write_manifests(tmp_path, [*redis(), *program, *web("other", "", READY)])
     build("connects-once")
-    first = run(f"sim verify all.yaml --no-topology --only 5 --drills outage --image web={IMAGE} --keep --seed 7")
+    first = run(f"sim verify all.yaml --no-topology --steps 5 --drills outage --image web={IMAGE} --keep --seed 7")
     (cluster,) = re.findall(r"The cluster (\S+) is kept", first.stderr)
     try:
         kubectl = f"sim cluster kubectl --stack {cluster} --"
         server = f"{kubectl} get pod cache-0 -o jsonpath={{.status.containerStatuses}}"
         repeat, before = reconnects()["repeat"], run(server).stdout
         assert (first.returncode, f"Repeat: {repeat}\n" in first.stdout) == (1, True), first.stdout
-        assert repeat.endswith("--only 5 --drills outage --workload cache --seed 7 --keep --reuse")
+        assert repeat.endswith("--steps 5 --drills outage --workload cache --seed 7 --keep --reuse")
         logs, shell = (re.findall(rf"sim cluster kubectl .* {verb} .*", first.stderr)[0] for verb in ("logs", "exec"))
         assert '"GET / HTTP/1.1" 200' in run(logs).stdout
         assert run(f"{shell} -c 'echo $DEFECTS'").stdout.strip() == "connects-once"

@@ -132,7 +132,7 @@ def test_a_broken_file_is_a_finding_and_the_rest_is_verified() -> None:
     written(Path("k8s")).joinpath("broken.yaml").write_text("kind: Service\nspec: [\n")
     ran = _verify(_WRONG_PORT)
     assert ran.return_value == 1
-    assert ran.stdout.endswith("Next: sim verify k8s --only 1 --no-topology --no-server --fix\n")
+    assert ran.stdout.endswith("Next: sim verify k8s --steps 1 --no-topology --no-server --fix\n")
     errors = [
         each["file"] for each in _document()["results"] if (each["status"], each["severity"]) == ("FAIL", "error")
     ]

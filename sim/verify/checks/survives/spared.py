@@ -50,8 +50,8 @@ def judge_spared(observations: Sequence[Observation], subjects: Subjects) -> Ite
 def _how_to_see_it(subject: str, command: str, subjects: Subjects) -> str:
     """The command that shows the loss, or only its cause if the server accepts no test writes."""
     if subject in subjects.servers and subjects.servers[subject].store.ledger:
-        return f"to see it on a local cluster: {command} --only {Step.SURVIVES}"
-    return f"sim cannot write test data to it; to see the cause without a cluster: {command} --only {Step.ACCEPTED}"
+        return f"to see it on a local cluster: {command} --steps {Step.SURVIVES}"
+    return f"sim cannot write test data to it; to see the cause without a cluster: {command} --steps {Step.ACCEPTED}"
 
 
 def _predicted_loss(spared: Spared, loss: Loss, evidence: Sequence[str], subjects: Subjects) -> Result:

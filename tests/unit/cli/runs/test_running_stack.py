@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
 
+from sim.cli.app import cli
 from sim.cli.runs import run_request
 from sim.cli.runs.run import run
+from sim.cli.verify.options import options_of
 from sim.documented.run.pipeline import RunRequest
 from sim.errors import BadInput
 from sim.stacks.saved import cluster_state, state
@@ -89,3 +92,17 @@ def test_a_wrong_selection_is_explained_in_the_words_of_the_help(words: list[str
 def test_keep_is_a_flag_that_takes_no_pattern_for_its_value(requested: Requested, words: str, policy: str) -> None:
     request = requested(words)
     assert (request.keep.policy, request.named) == (policy, {"edge"})
+
+
+def test_the_help_shows_each_word_with_one_meaning() -> None:
+    def help_of(command: str) -> str:
+        return CliRunner().invoke(cli, [command, "--help"], catch_exceptions=False).output
+
+    for command in ("run", "drill", "capacity", "load", "verify", "up"):
+        assert "  --stack NAME" in help_of(command)
+    for command in ("run", "drill", "up"):
+        assert re.findall(r"--on\b.*", help_of(command))[0].startswith("--on [containers|kubernetes]")
+    assert not re.search(r"--on\b", help_of("capacity"))
+    assert "--reuse" not in help_of("run")
+    assert "--only" not in help_of("verify")
+    assert options_of("--only", "1").steps == options_of("--steps", "1").steps == ("1",)

@@ -60,7 +60,7 @@ def failure(rule, of, drill="", faulted=(), step=Step.SURVIVES):
 )
 def test_it_has_the_drill_that_showed_it_and_only_the_workloads_concerned(result, options):
     (repeat,) = repeats_in(VerifyEvidence(HISTORY, SHOP, None), [result])
-    assert COMMAND.repeating(repeat, 7) == f"sim verify k8s --only {options} --seed 7 --keep --reuse"
+    assert COMMAND.repeating(repeat, 7) == f"sim verify k8s --steps {options} --seed 7 --keep --reuse"
 
 
 @pytest.mark.parametrize(("step", "has_it"), [(Step.STARTS, False), (Step.ISOLATED, False), (Step.FAST, True)])
@@ -71,7 +71,7 @@ def test_only_steps_that_take_a_url_get_it(step, has_it):
 
 def test_an_upgrade_needs_its_old_side_and_keeps_no_cluster():
     (repeat,) = repeats_in(VerifyEvidence((), SHOP, None), [failure("upgrade-loses-data", STORE)])
-    assert COMMAND.repeating(repeat, 7) == "sim verify k8s --only 5 --drills upgrade --seed 7 --against main"
+    assert COMMAND.repeating(repeat, 7) == "sim verify k8s --steps 5 --drills upgrade --seed 7 --against main"
 
 
 def test_what_was_not_measured_or_has_passed_has_none():

@@ -95,7 +95,7 @@ def test_a_predicted_loss_has_its_cause_and_the_command_that_proves_it() -> None
     (result,) = reported(*planned(stored("mysql:8.0", "/var/lib/mysql", _EMPTY)))
     assert (result.rule.name, result.aspect) == ("writes-lost", DRAIN)
     assert "/var/lib/mysql, is on the emptyDir volume data" in result.message
-    assert "to see it on a local cluster: sim verify k8s/ --only survives" in result.evidence
+    assert "to see it on a local cluster: sim verify k8s/ --steps survives" in result.evidence
     assert "--disposable shop" in result.evidence[-1]
 
 
