@@ -13,11 +13,11 @@ from sim.checks.operations import RIG_FAULT
 from sim.cli.terminal.spinner import say
 from sim.clock import SystemClock
 from sim.documented.capacity.calibration import HOW_TO_CALIBRATE, Calibration
-from sim.documented.capacity.calibration_load import calibration_mix
 from sim.documented.capacity.costs import calibration_from_history
 from sim.documented.capacity.run_calibration import host_words, model_error
 from sim.documented.capacity.stand_ins import is_users_image
 from sim.documented.load.arrivals import customers_needed
+from sim.documented.load.calibration_mix import calibration_mix
 from sim.documented.load.enrolment import enrol
 from sim.documented.load.mix import ShopMix
 from sim.documented.load.shop import Shop, shop_of
@@ -79,8 +79,9 @@ def calibrate_on(stack: str | None) -> Calibration:
         host=found.machine(),
         environment=found.plan.environment,
         fidelity=fidelity,
-        journeys=tuple(mix.journeys),
     )
+    uses_contract = not mix.journeys.keys() <= shop.own_journeys.keys()
+    measured = replace(measured, journeys=tuple(mix.journeys), uses_contract=uses_contract)
     say(f"kept: {save_calibration(now.strftime('%Y%m%dT%H%M%SZ'), measured.to_json())}")
     return measured
 
@@ -112,7 +113,6 @@ def measured_calibration(
     environment: str,
     fidelity: dict[str, str],
     notes: tuple[str, ...] = (),
-    journeys: tuple[str, ...] = (),
 ) -> Calibration:
     """Builds the calibration from the observations. Raises RigError with what is missing."""
     seen = tuple(observations)
@@ -125,7 +125,6 @@ def measured_calibration(
             environment=environment,
             fidelity=fidelity,
             notes=notes,
-            journeys=journeys,
         )
     except (ArithmeticError, KeyError, TypeError, ValueError) as error:
         raise RigError(

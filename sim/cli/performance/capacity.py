@@ -142,7 +142,7 @@ def _new_calibration(stack: str | None) -> Calibration:
 def _print_no_forecast(platform: CapacityModel, environment: str, *, as_json: bool) -> None:
     found = not_predicted(platform)
     if as_json:
-        answer = {"environment": environment, "carried": None, "deployments": []}
+        answer: dict[str, object] = {"environment": environment, "carried": None, "deployments": []}
         click.echo(json.dumps(answer | basis_document(found, platform.calibration), indent=2, ensure_ascii=False))
         return
     click.secho("UNKNOWN: the calibration has no costs of your images in this topology.", bold=True)

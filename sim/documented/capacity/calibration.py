@@ -47,7 +47,8 @@ class Latency:
 class Calibration:
     """``idle_cores`` and ``memory_bytes`` by deployment, for one idle pod; ``fidelity`` by component.
 
-    ``journeys``: the names of those that were sent; empty for the shop's usual mix.
+    ``journeys``: the names of those that were sent; empty for the shop's usual mix. ``uses_contract``: some of
+    their requests were those of the services' contract.
     """
 
     measured_at: str
@@ -62,6 +63,7 @@ class Calibration:
     memory_bytes: Mapping[str, int]
     notes: tuple[str, ...] = ()
     journeys: tuple[str, ...] = ()
+    uses_contract: bool = True
     schema: int = field(default=SCHEMA)
 
     @property

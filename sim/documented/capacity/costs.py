@@ -21,7 +21,7 @@ HIGH_SHARE = 0.5
 def calibration_from_history(observations: Sequence[Observation], **where: Any) -> Calibration:
     """Builds a calibration with one average visit. Raises TooLittleError.
 
-    ``where``: ``measured_at``, ``host``, ``environment``, ``fidelity``, ``notes``, ``journeys``.
+    ``where``: ``measured_at``, ``host``, ``environment``, ``fidelity``, ``notes``.
     """
     seen = [o for o in observations if o.outcome is Outcome.OK]
     machines, rests, levels, mixes = only(seen, MACHINE), only(seen, REST), levels_of(seen), only(seen, MIX)

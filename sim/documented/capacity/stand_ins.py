@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from enum import StrEnum
 
 from sim.documented.capacity.calibration import Calibration
-from sim.documented.load.journeys import OF_A_SERVICE
 from sim.topology.model import Topology
 from sim.topology.programs import programs
 from sim.verdict import Fidelity
@@ -55,7 +54,7 @@ def _servers(topology: Topology, calibration: Calibration) -> list[tuple[str, st
         )
 
     # A request of the contract passes the broker, and its events reach other services. Any other leaves those idle.
-    uses_contract = not calibration.journeys or any(not name.startswith(OF_A_SERVICE) for name in calibration.journeys)
+    uses_contract = calibration.uses_contract
     working = [service for service in services if uses_contract and service.keeps_contract]
     of_the_broker = {topology.gateway.name, *(service.name for service in working)} if uses_contract else set()
     servers.append((topology.broker.name, "rabbitmq", of_the_broker))

@@ -15,9 +15,6 @@ import msgspec
 from sim.errors import BadInput
 from sim.load.request import JourneyRequest
 
-OF_A_SERVICE = "service-"
-"""How the name of a journey begins that calls a service of the user's."""
-
 
 @dataclass(frozen=True, slots=True)
 class Journey:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from sim.documented.load.journeys import OF_A_SERVICE, Journey
+from sim.documented.load.journeys import Journey
 from sim.load.request import JourneyRequest
 from sim.servers.protocols.http_protocol import HttpGateway
 from sim.topology.model import Topology
@@ -41,7 +41,8 @@ def shop_of(topology: Topology, plan: Plan, gateway: HttpGateway) -> Shop:
         elif not service.keeps_contract:
             why_not[key] = f"{service.name} does not keep the services' contract"
             if service.reached_by == "http" and (requests := _requests_of(key, service.drill, gateway)):
-                own_journeys[f"{OF_A_SERVICE}{key}"] = Journey(f"{OF_A_SERVICE}{key}", requests)
+                journey = Journey(f"service-{key}", requests)
+                own_journeys[journey.name] = journey
         elif not topology.gateway.keeps_contract:
             why_not[key] = f"{topology.gateway.name} does not keep the services' contract"
         else:

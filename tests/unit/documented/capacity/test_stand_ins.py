@@ -52,9 +52,9 @@ def test_with_the_users_images_alone_all_that_was_measured_is_predicted() -> Non
 
 
 def test_the_broker_is_predicted_if_no_request_reached_a_stand_in_through_it() -> None:
-    measured = replace(calibration(_COSTS, own=_PRODUCTS), journeys=("service-products",))
+    measured = replace(calibration(_COSTS, own=_PRODUCTS), uses_contract=False)
     assert _reasons(measured)["rabbitmq-cluster"] is None
-    assert _reasons(replace(measured, journeys=("service-products", "browse")))["rabbitmq-cluster"] is not None
+    assert _reasons(replace(measured, uses_contract=True))["rabbitmq-cluster"] is not None
 
 
 def test_a_server_that_was_other_software_is_left_out() -> None:

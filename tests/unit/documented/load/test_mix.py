@@ -9,7 +9,7 @@ from dataclasses import replace
 import pytest
 
 from sim.clock import SteppedClock, SystemClock
-from sim.documented.capacity.calibration_load import calibration_mix
+from sim.documented.load.calibration_mix import calibration_mix
 from sim.documented.load.enrolment import enrol
 from sim.documented.load.journeys import JOURNEYS, MIX, journeys_document, journeys_from
 from sim.documented.load.mix import ShopMix, fitted_mix, wanted_shares
