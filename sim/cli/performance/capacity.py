@@ -12,7 +12,7 @@ import click
 
 from sim.cli import options
 from sim.documented.capacity.calibration import HOW_TO_CALIBRATE, Calibration, read_calibration
-from sim.documented.capacity.findings import CapacityFinding, findings, not_predicted
+from sim.documented.capacity.findings import CapacityFinding, CapacityProblem, findings, not_predicted
 from sim.documented.capacity.forecast import CapacityModel, Forecast
 from sim.documented.capacity.run_calibration import calibration_of_run
 from sim.documented.report.capacity import (
@@ -34,6 +34,7 @@ from sim.topology.names import chosen_environment
 _MOST_PER_S = 1e9
 _SWEEP_USERS = (100, 1_000, 10_000, 100_000, 1_000_000)
 _WIDTH = 80
+_MOST_UNMEASURED = 4
 
 
 @click.command()
@@ -187,11 +188,15 @@ def _print(
 
 def _print_findings(found: Sequence[CapacityFinding], measured: Calibration) -> None:
     for finding in found:
-        click.echo(_wrap(f"{finding.kind.value}: {_listed(finding.names)} {finding.text}", "- ", "  "))
+        click.echo(_wrap(f"{finding.kind.value}: {_subject(finding)} {finding.text}", "- ", "  "))
     click.secho(_wrap(sources(measured), ""), dim=True)
 
 
-def _listed(names: Sequence[str]) -> str:
+def _subject(finding: CapacityFinding) -> str:
+    """A part of the shop lacks most deployments, and only the JSON document lists them all."""
+    names = finding.names
+    if finding.kind is CapacityProblem.UNMEASURED and len(names) > _MOST_UNMEASURED:
+        return f"each of {', '.join(names[:_MOST_UNMEASURED])} and {len(names) - _MOST_UNMEASURED} more"
     return names[0] if len(names) == 1 else f"each of {', '.join(names)}"
 
 

@@ -82,7 +82,8 @@ def _reasons_against(journey: Journey, shop: Shop) -> dict[str, str]:
             reasons[request.name] = shop.reason_against(absent[0])
     for request in journey.asks:
         if request.method != "GET" and request.name in reasons:
-            return {other.name: reasons.get(other.name, reasons[request.name]) for other in journey.asks}
+            own = {other.name: reasons[other.name] for other in journey.asks if other.service and other.name in reasons}
+            return {other.name: own.get(other.name, reasons[request.name]) for other in journey.asks}
     return reasons
 
 

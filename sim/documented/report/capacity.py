@@ -78,7 +78,7 @@ def sources(calibration: Calibration) -> str:
     """Where the costs were measured, with which requests, and notes about them."""
     journeys = ", ".join(calibration.journeys) or "the shop's usual mix"
     where = f"Costs measured {calibration.measured_at[:10]} on {calibration.host}"
-    load = f"with up to {rate(calibration.rate_per_s)} requests/s of {journeys}; they fall at higher rates"
+    load = f"with up to {rate(calibration.rate_per_s)} requests/s of {journeys}; they may be lower at higher rates"
     return " ".join((f"{where}, {load}.", *calibration.notes))
 
 

@@ -68,6 +68,7 @@ def test_scenarios_run_in_a_named_context_and_leave_nothing(tmp_path: Path) -> N
 
     with removed_afterwards(name, environment):
         sim("up", "--on", "kubernetes", "--only", "redis", "--stack", name)
+        sim("run", _CHOSEN[0], "--stack", name, "--report", str(tmp_path / "by-name"))
         sim("cluster", "kubectl", "label", "namespace", "e-commerce-dev", "sim.local/drills=allowed")
         context = sim("cluster", "kubectl", "config", "current-context")
         stranger = {"KUBECONFIG": sim("cluster", "kubeconfig"), "DOCKER_HOST": "unix:///no-engine.sock"}
