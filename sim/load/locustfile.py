@@ -107,7 +107,7 @@ def _planned_test(environment: Environment, workers: int) -> dict[str, Any]:
     given: Any = environment.parsed_options
     if not given.rate > 0:
         raise BadInput(f"{given.rate} is not a valid rate.", next_step="--rate 20")
-    target = target_at(checked_url(environment.host or ""))
+    target = target_at(checked_url(environment.host or ""), given.mix or None, may_write=True)
     mix = fitted_mix(wanted_shares(given.mix or None, target.shop, may_write=True), target.shop)
     for note in mix.notes():
         _LOG.warning("%s", note)

@@ -135,7 +135,7 @@ def load(
         target, interrupted = f"stack {own}", report.cut_short
     else:
         with spinner("connecting to the gateway") as progress:
-            gateway = target_at(checked_url(url)) if url else target_of_stack(stack)
+            gateway = target_at(checked_url(url), mix, may_write=writing) if url else target_of_stack(stack)
             chosen = fitted_mix(wanted_shares(mix, gateway.shop, may_write=writing or not url), gateway.shop)
             for note in chosen.notes():
                 say(wrapped(note, "", "  "))

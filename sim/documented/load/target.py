@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 
 from sim.clock import SystemClock
 from sim.documented.load.journeys import JOURNEYS, services_of
+from sim.documented.load.mix import wanted_shares
 from sim.documented.load.shop import Shop, shop_of
 from sim.documented.seeding.client import ShopClient, check_gateway, new_session, served
 from sim.errors import BadInput, SimError
@@ -48,14 +49,15 @@ def target_of_stack(name: str | None) -> LoadTarget:
     return LoadTarget(gateway.url(), shop_of(topology, stack.plan, gateway), stack.servers.storage_hosts())
 
 
-def target_at(url: str) -> LoadTarget:
-    """Raises BadInput when no gateway answers there.
+def target_at(url: str, mix: str | None, *, may_write: bool) -> LoadTarget:
+    """Raises BadInput when no gateway answers there, and before it asks, for a ``mix`` that could not be sent.
 
     A gateway answers alike for a service that was never started and one that is down. So only a stack can tell which
     it has; of any other shop, the services without a route are absent.
     """
     if stack_id := _stack_listening_at(url):
         return replace(target_of_stack(stack_id), url=url)
+    wanted_shares(mix, Shop(frozenset()), may_write=may_write)
     check_gateway(url)
     keys = {key for name in JOURNEYS for key in services_of(name)}
     with new_session() as session:
