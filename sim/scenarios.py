@@ -16,12 +16,14 @@ if TYPE_CHECKING:  # type checkers do not follow __path__, and know the modules 
     from scenarios.throughput.capacity_model import capacity_model
     from scenarios.throughput.checks.capacity_model import judge_capacity_model
     from scenarios.throughput.requests import requests_of
+    from scenarios.throughput.shop_load import people_for
 
 __all__ = [
     "SCENARIOS",
     "capacity_model",
     "coverage",
     "judge_capacity_model",
+    "people_for",
     "possible_scenarios",
     "requests_of",
     "scenarios_for",
@@ -35,6 +37,7 @@ _DEFINED_IN = {
     "coverage": "alerts.coverage",
     "capacity_model": "throughput.capacity_model",
     "judge_capacity_model": "throughput.checks.capacity_model",
+    "people_for": "throughput.shop_load",
     "requests_of": "throughput.requests",
 }
 
