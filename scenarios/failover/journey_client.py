@@ -65,7 +65,8 @@ class JourneyClient:
             )
         except SimError as error:
             outcome = Outcome.FAILED if self._is_services_fault(error) else Outcome.INDETERMINATE
-            self._record_trial(outcome, message=error.what.rstrip("."), evidence=error.evidence, advice=error.next_step)
+            words = {"message": error.what.rstrip("."), "evidence": error.evidence, "advice": error.next_step}
+            self._record_trial(outcome, are_lost=self._are_lost(error), **words)
             return False
         self._record_trial(
             Outcome.OK,
@@ -81,12 +82,15 @@ class JourneyClient:
         session = self.writes.session
         if isinstance(error, NotAcknowledgedError):
             return any(map(_is_server_error, (session.last_failure_answer, *session.failed_setup)))
-        if isinstance(error, NotArrivedError):
-            has_promised = session.acknowledgement is not None and session.acknowledgement.status in _PROMISES
-            is_searched = not session.browser.site.search_failures
-            is_nowhere = self.journey.read is not None and is_searched and not error.places
-            return error.are_queued or (has_promised and is_nowhere)
-        return False
+        return isinstance(error, NotArrivedError) and (error.are_queued or self._are_lost(error))
+
+    def _are_lost(self, error: SimError) -> bool:
+        """Whether the service has promised to keep the first writes, and neither a read nor a search finds them."""
+        session = self.writes.session
+        if not isinstance(error, NotArrivedError) or error.are_queued or error.places or self.journey.read is None:
+            return False
+        has_promised = session.acknowledgement is not None and session.acknowledgement.status in _PROMISES
+        return has_promised and not session.browser.site.search_failures
 
     def _record_trial(self, outcome: Outcome, **detail: Any) -> None:
         texts = {name: GATE.redact(value) for name, value in detail.items() if isinstance(value, str)}

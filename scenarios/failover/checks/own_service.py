@@ -125,6 +125,8 @@ def _report_failed_trial(findings: Findings, journey: _Journey) -> None:
     if journey.trial.outcome is not Outcome.FAILED:
         findings.inconclusive.append(line)
         findings.notes += filter(None, [detail.get("advice")])
+    elif detail.get("are_lost"):
+        findings.data_fault(f"{line}, and none of its servers has them: the acknowledged writes are lost")
     elif len(refused) == len(journey.writes) > 0:
         findings.requests_failed(line, refused)
     else:

@@ -115,10 +115,11 @@ def drill(
     if name is None:
         _list(reports, _drills(topology_path, stack, backend))
         return
-    # The drill of a service of the user's is known from the topology alone, and needs none of the other services.
+    # The drill of a service of the user's is known from the topology alone, and needs only what its journeys call.
     key = _short(name).removeprefix(_OF_A_SERVICE) if _short(name).startswith(_OF_A_SERVICE) else ""
     chosen = _chosen(name, _drills(topology_path, stack, backend) if key else _drills(None, None, backend))
-    only = (GATEWAY_KEY, _short(chosen.name).removeprefix(_OF_A_SERVICE)) if key and not stack else ()
+    called = [required.key.removeprefix("services.") for required in chosen.requires if required.key]
+    only = (GATEWAY_KEY, *called) if key and not stack else ()
     if stack and not yes:
         _ask(chosen, stack)
     say(wrapped(f"{chosen.name}: {chosen.claim}", "", "  "))

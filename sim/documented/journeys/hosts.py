@@ -71,6 +71,17 @@ class Hosts:
             raise UnknownNameError(what, parts.netloc, offered or "the host of a service that gives it work")
         return Destination(key, names[0], key)
 
+    def at_gateway(self, url: str, target: str) -> str | None:
+        """Returns the path and query under which the gateway serves a request to that URL; None if it does not."""
+        destination = self.destination_of(url)
+        if destination.entrance == GATEWAY_KEY:
+            return target
+        route = f"/api/{destination.service}"
+        base_path = (self._topology.services[destination.service].base_path or route).rstrip("/")
+        rest = target.removeprefix(base_path)
+        is_below = target.startswith(base_path) and rest[:1] in {"", "/", "?"}
+        return f"{route}{rest}" if is_below and destination.port == "http" else None
+
     def _behind_gateway(self, path: str) -> str:
         """The stand-in serves ``/api/<key>``. The routes of the user's own are unknown, so it may serve any."""
         prefix, key, *_ = [*path.strip("/").split("/"), ""]

@@ -91,4 +91,4 @@ def _remedy(shop: Shop) -> str:
     possible = [name for name in MIX if len(_reasons_against(JOURNEYS[name], shop)) < len(JOURNEYS[name].asks)]
     if names := [*possible, *shop.own_journeys]:
         return f"--mix {','.join(names)}"
-    return "a stack with those services; a service of yours needs the key drill (sim docs service-settings)"
+    return "a stack with those services; a service of yours needs a journey (sim docs own-services)"

@@ -100,9 +100,9 @@ def test_the_drill_gives_a_verdict_about_the_service(laravel: Project) -> None:
     laravel.output("sim judge reports/latest")
 
 
-def test_load_sends_the_requests_of_its_drill_and_none_of_the_shops(laravel: Project) -> None:
+def test_load_sends_the_requests_of_its_journey_and_none_of_the_shops(laravel: Project) -> None:
     load = json.loads(laravel.run("sim load --rate 4 --duration 5s --workers 1 --json").stdout)
-    assert (set(load["kinds"]), load["errors"]) == ({"write products", "read products"}, {})
+    assert (set(load["kinds"]), load["errors"]) == ({"write product", "read product"}, {})
     assert "product" in load["left_out"]["products-service does not keep the services' contract"]
 
 

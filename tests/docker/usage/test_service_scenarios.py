@@ -24,7 +24,7 @@ _STORES = """\
         return new JsonResponse($this->find($product['sku']), 201);
 """
 _STORES_AFTERWARDS = """\
-        app()->terminating(function () use ($product, $queue) {
+        register_shutdown_function(function () use ($product, $queue) {
             DB::table('products')->insertOrIgnore($product);
             $queue->push($product['sku']);
         });

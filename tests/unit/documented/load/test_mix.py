@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import random
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
@@ -87,6 +88,24 @@ def test_an_image_that_keeps_the_contract_gets_them_all() -> None:
 @pytest.mark.parametrize(("status", "journeys"), [(200, ["service-products"]), (404, [])])
 def test_without_a_drill_a_service_gets_its_base_path_if_that_answers(status: int, journeys: list[str]) -> None:
     assert list(_shop(_OWN, status=status).own_journeys) == journeys
+
+
+@pytest.mark.parametrize(
+    ("journey", "path"),
+    [
+        ('write = {url = "http://products/v1/new?sku={id}"}', "/api/products/new?sku={mark}"),
+        ('write = {url = "http://gateway/api/products/{id}"}', "/api/products/{mark}"),
+        ('write = {url = "http://products/v10/{id}"}', "/api/products"),
+        ('setup = {url = "http://products/v1/login"}\nwrite = {url = "http://products/v1/{id}"}', "/api/products"),
+    ],
+)
+def test_a_journey_of_the_settings_goes_through_the_gateway_if_a_shopper_can_send_it(
+    journey: str, path: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("sim.toml").write_text(f'[[journeys]]\nname = "new"\n{journey}')
+    shop = _shop(f"{_OWN}    basePath: /v1\n", status=200)
+    assert [ask.path for ask in shop.own_journeys["service-products"].asks] == [path]
 
 
 def test_the_write_of_a_service_needs_the_permission_to_write() -> None:

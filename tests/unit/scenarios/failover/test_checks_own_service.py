@@ -167,6 +167,13 @@ def test_first_writes_that_fail_are_the_services_fault_unless_the_journey_may_be
     assert (verdict.status, verdict.reason) == (status, "products-service: without any fault, POST / answered so")
 
 
+@pytest.mark.parametrize(("are_lost", "status"), [(True, Status.FAIL), (False, Status.UNKNOWN)])
+def test_a_busy_machine_explains_first_writes_that_wait_and_none_that_are_lost(are_lost: bool, status: Status) -> None:
+    writes = [_write(number, is_refused=False) for number in range(4)]
+    trial = _seen(61, JOURNEY, "product", Outcome.FAILED, message="its read shows nothing", are_lost=are_lost)
+    assert _judged([_history()[0], *writes, trial], BUSY).status is status
+
+
 def test_the_writes_must_be_seen_to_pass_the_service() -> None:
     """A failure while its pod is down shows that, too."""
     unnoted = [one for one in _history() if one.op != PASSES]
