@@ -153,12 +153,12 @@ class _Drill:
         has_recovered = True
         for client in self.clients:
             began_s = context.clock.now_s()
-            entries = client.acknowledged_since(since_s)[:STEADY_WRITES]
-            has_arrived = wait(context, partial(client.has_arrived, entries[-2:]), RECOVERY_DEADLINE_S)
-            detail = {"journey": client.journey.name, "waited_s": round(context.clock.now_s() - began_s, 3)}
-            context.record(
-                ARRIVAL, server, Outcome.OK if has_arrived else Outcome.FAILED, entries=entries[-2:], **detail
-            )
+            # The last two of them: the first may have been lost with the fault, which is counted at the end.
+            entries = client.acknowledged_since(since_s)[STEADY_WRITES - 2 : STEADY_WRITES]
+            has_arrived = wait(context, partial(client.has_arrived, entries), RECOVERY_DEADLINE_S)
+            outcome = Outcome.OK if has_arrived else Outcome.FAILED
+            waited_s = round(context.clock.now_s() - began_s, 3)
+            context.record(ARRIVAL, server, outcome, journey=client.journey.name, entries=entries, waited_s=waited_s)
             has_recovered = has_recovered and has_arrived
         return has_recovered
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import TypeVar
 
 from sim.topology.model import Gateway, Service, Topology
 from sim.topology.program import Readiness
@@ -13,7 +12,6 @@ REFERENCE = re.compile(r"\$\{([^{}]*)\}")
 """In a value of ``env``. Any other dollar sign is text."""
 SECRET = "secret."  # noqa: S105 - how a reference to one begins
 GATEWAY_KEY = "gateway"
-_Program = TypeVar("_Program", bound=Gateway | Service)
 
 
 def programs(topology: Topology) -> Mapping[str, Gateway | Service]:
@@ -29,7 +27,7 @@ def own_programs(topology: Topology) -> Mapping[str, Gateway | Service]:
 def with_images(topology: Topology, images: Mapping[str, str]) -> Topology:
     """The topology in which these Deployments have these images, as ``--image`` gives them."""
 
-    def with_image(program: _Program) -> _Program:
+    def with_image(program: Gateway | Service) -> Gateway | Service:
         return program.model_copy(update={"image": images[program.name]}) if program.name in images else program
 
     if not images:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
 from sim.history import Observation, Outcome, only
@@ -41,7 +43,7 @@ def judge_own_service(key: str, evidence: Evidence) -> Verdict:
     )
 
 
-def _check_start(findings: Findings, name: str, faults: list[Observation]) -> None:
+def _check_start(findings: Findings, name: str, faults: Sequence[Observation]) -> None:
     phases = {fault.detail["phase"]: fault for fault in faults}
     if "heal" in phases and "container" in (healed := phases["heal"]).detail:
         line = f"{name} did not start again: {healed.detail.get('evidence', '')}"
