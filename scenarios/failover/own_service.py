@@ -56,7 +56,7 @@ def _run(key: str, context: ScenarioContext) -> None:
     working = [client for client in clients if client.try_without_fault(has_queues=has_queues)]
     if not working:
         return
-    drill = _Drill(context, key, program, working)
+    drill = _Drill(context, key, program, working, _subscribed_queues(context, program))
     if key == GATEWAY_KEY or key in services_called(context.topology, journeys):
         drill.record_passage("it gets their requests")
     with probing(context, {client.journey.name: client.repeated_write() for client in working}) as loads:
@@ -67,12 +67,13 @@ def _run(key: str, context: ScenarioContext) -> None:
 
 @dataclass(frozen=True, slots=True)
 class _Drill:
-    """Each fault is injected only while the journeys work."""
+    """Each fault is injected only while the journeys work. ``subscribed``: its queues that had a consumer at first."""
 
     context: ScenarioContext
     key: str
     program: Gateway | Service
     clients: Sequence[JourneyClient]
+    subscribed: frozenset[str]
 
     def kill_each_part(self, loads: Collection[Progress]) -> None:
         parts = _parts_of(self.program)
@@ -158,7 +159,10 @@ class _Drill:
             has_arrived = wait(context, partial(client.has_arrived, entries), RECOVERY_DEADLINE_S)
             outcome = Outcome.OK if has_arrived else Outcome.FAILED
             waited_s = round(context.clock.now_s() - began_s, 3)
-            context.record(ARRIVAL, server, outcome, journey=client.journey.name, entries=entries, waited_s=waited_s)
+            abandoned = [] if has_arrived else sorted(self.subscribed - _subscribed_queues(context, self.program))
+            context.record(
+                ARRIVAL, server, outcome, journey=client.journey.name, waited_s=waited_s, abandoned=abandoned
+            )
             has_recovered = has_recovered and has_arrived
         return has_recovered
 
@@ -167,6 +171,14 @@ class _Drill:
             return all(len(client.acknowledged_since(since_s)) >= STEADY_WRITES for client in self.clients)
 
         return wait(self.context, are_steady, deadline_s)
+
+
+def _subscribed_queues(context: ScenarioContext, program: Gateway | Service) -> frozenset[str]:
+    """Those that its user of the broker consumes. Raises SimError."""
+    if BROKER not in _parts_of(program):
+        return frozenset()
+    consumers = context.servers.broker().consumers(context.topology.broker.vhost)
+    return frozenset(queue for queue, users in consumers.items() if program.name in users)
 
 
 def _is_fully_online(context: ScenarioContext, name: str) -> bool:

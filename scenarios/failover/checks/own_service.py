@@ -264,12 +264,12 @@ def _check_arrival(findings: Findings, seen: Sequence[Observation], journey: _Jo
     if arrival.outcome is Outcome.OK:
         return
     line = f"{journey.prefix}writes were acknowledged {when}, and not carried out within {RECOVERY_DEADLINE_S:g} s"
-    if journey.trial.detail["is_list"]:
+    if abandoned := arrival.detail.get("abandoned"):  # it has answered requests all that time, however busy the machine
+        findings.failures.append(f"{line}: its consumer of {listed(abandoned)} has not reconnected")
+    elif journey.trial.detail["is_list"]:
         findings.inconclusive.append(f"{line}; but its read is a list, which may show a part: read by id, or omit it")
     else:
-        findings.persists(
-            f"{line}: does its consumer reconnect?", arrival.t_s - arrival.detail["waited_s"], arrival.t_s
-        )
+        findings.persists(line, arrival.t_s - arrival.detail["waited_s"], arrival.t_s)
 
 
 def _as_recorded_today(key: str, evidence: Evidence) -> Iterator[Observation]:

@@ -146,6 +146,12 @@ def test_a_consumer_that_does_not_reconnect_fails_although_requests_work() -> No
     assert (verdict.status, "not carried out" in verdict.reason) == (Status.FAIL, True)
 
 
+@pytest.mark.parametrize(("abandoned", "status"), [(["products.publishing"], Status.FAIL), ([], Status.UNKNOWN)])
+def test_a_busy_machine_explains_a_slow_consumer_and_not_one_that_is_gone(abandoned: list[str], status: Status) -> None:
+    late = _seen(300, ARRIVAL, NODE, Outcome.FAILED, journey="product", waited_s=60.0, abandoned=abandoned)
+    assert _judged([*_history(), late], BUSY).status is status
+
+
 def test_a_pod_that_does_not_serve_again_fails() -> None:
     failed = _seen(
         5, FAULT, POD, Outcome.FAILED, phase="heal", effect_after_s=90, container="exited", evidence="exited"
