@@ -13,7 +13,7 @@ from sim.clock import Clock
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.load.pacing import Pacer, Progress
-from sim.servers.ledger_store import EntryWriter, LedgerStore
+from sim.servers.ledger_store import EntryWriter
 
 _LONGEST_SLEEP_S = 0.05
 _STOP_TIMEOUT_S = 30.0
@@ -29,6 +29,10 @@ class Recording(Protocol):
     def record_at(
         self, now_s: float, op: str, target: str, outcome: Outcome, *, actor: str = "rig", **detail: Any
     ) -> None: ...
+
+
+class ClosingWriter(EntryWriter, Protocol):
+    def close(self) -> None: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +54,7 @@ class Entries:
 
 
 @contextmanager
-def writing(context: Recording, entries: Entries, ledger_store: Callable[[], LedgerStore]) -> Iterator[Progress]:
+def writing(context: Recording, entries: Entries, ledger_store: Callable[[], ClosingWriter]) -> Iterator[Progress]:
     """Writes until the block ends; each thread completes its current entry."""
     progress = Progress(context.clock.now_s())
     lock = threading.Lock()
@@ -95,13 +99,13 @@ def _record_end(context: Recording, entries: Entries, progress: Progress) -> Non
 def _write(
     context: Recording,
     entries: Entries,
-    ledger_store: Callable[[], LedgerStore],
+    ledger_store: Callable[[], ClosingWriter],
     progress: Progress,
     *,
     lock: threading.Lock,
     writer: int,
 ) -> None:
-    held: LedgerStore | None = None
+    held: ClosingWriter | None = None
     own = Progress(progress.began_s)
     pacer = Pacer(context.clock, entries.rate_per_s / entries.writers, own, writer / entries.rate_per_s)
     number = 0
