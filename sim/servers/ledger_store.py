@@ -6,10 +6,10 @@ that gets no answer raises nothing: during a fault that is a result.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
 from sim.errors import Refused
 from sim.servers.discovered.clustering import Monitor, MonitorState
@@ -45,6 +45,15 @@ class LedgerStore(EntryWriter, Protocol):
         ...
 
     def close(self) -> None: ...
+
+
+@runtime_checkable
+class LogOfEntries(Protocol):
+    """A ledger in a queue or a topic. Its entries have no key, so it can hold one twice."""
+
+    def entries(self) -> Sequence[str]:
+        """Each complete entry, as often as it is stored. Raises Unreachable or Refused."""
+        ...
 
 
 @dataclass(frozen=True, slots=True)

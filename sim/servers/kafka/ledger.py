@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
 from functools import partial
 
@@ -60,11 +60,15 @@ class _Ledger:
         return False
 
     def inventory(self) -> Mapping[str, bool]:
-        return {
-            (record.key or b"").decode(errors="replace"): record.key == record.value
-            for partition in self._brokers.partitions(self._topic)
-            for record in self._brokers.records(self._topic, partition)
-        }
+        return dict(self._records())
+
+    def entries(self) -> Sequence[str]:
+        return [entry for entry, is_whole in self._records() if is_whole]
+
+    def _records(self) -> Iterator[tuple[str, bool]]:
+        for partition in self._brokers.partitions(self._topic):
+            for record in self._brokers.records(self._topic, partition):
+                yield (record.key or b"").decode(errors="replace"), record.key == record.value
 
     def clear(self) -> None:
         """With delete.topic.enable=false the topic stays, without its records."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 import uuid
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 
 from sim.clock import Clock
@@ -44,6 +44,9 @@ class QueueLedgerStore:
         return False
 
     def inventory(self) -> Mapping[str, bool]:
+        return dict.fromkeys(self.entries(), True)
+
+    def entries(self) -> Sequence[str]:
         """Reads up to a marker, since a queue without a leader looks empty. The messages stay in the queue."""
         marker = f"{_END}{uuid.uuid4().hex}"
         with self._link() as link:
@@ -59,7 +62,7 @@ class QueueLedgerStore:
             if not is_complete():
                 raise Unreachable(f"{link.name} delivered only {len(link.received)} messages of {self._queue}.")
             bodies = [message.body.decode(errors="replace") for message in link.received]
-        return {body: True for body in bodies if not body.startswith(_END)}
+        return [body for body in bodies if not body.startswith(_END)]
 
     def clear(self) -> None:
         self.close()
