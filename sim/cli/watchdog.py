@@ -1,7 +1,8 @@
 """``python -m sim.cli.watchdog STACK_ID`` removes a stack when the sim process that owns it dies.
 
-A stack that was kept stays: the faults that the dead process left on it are healed, and its test pods removed. Modules
-are imported only when there is work: while it waits, the watchdog uses a few MiB and no CPU.
+A stack that was kept stays: the faults that the dead process left on it are healed, and its test pods removed. One
+that tests had borrowed gets its data back. Modules are imported only when there is work: while it waits, the watchdog
+uses a few MiB and no CPU.
 """
 
 from __future__ import annotations
@@ -23,7 +24,20 @@ def main() -> None:
         signal.signal(ignored, signal.SIG_IGN)
     if sys.stdin.buffer.read().endswith(RELEASE):
         return
+    _return_borrowed_data(stack_id)
     _sweep_with_retries(stack_id)
+
+
+def _return_borrowed_data(stack_id: str) -> None:
+    from sim.errors import SimError  # noqa: PLC0415 - nothing heavy before it is needed
+    from sim.stacks.saved import state  # noqa: PLC0415
+
+    if state.borrowed_folder(stack_id).exists():
+        from sim.documented.containers.data.lending import finish_return  # noqa: PLC0415
+        from sim.stacks.saved.checkpoints import RESTART_TIMEOUT_S  # noqa: PLC0415
+
+        with suppress(SimError, OSError):  # the next command tries again, and reports it
+            finish_return(stack_id, is_late=False, patience_s=RESTART_TIMEOUT_S)
 
 
 def _sweep_with_retries(stack_id: str) -> None:

@@ -7,7 +7,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, field
 from operator import methodcaller
-from typing import TextIO
 
 from sim.cluster.nodes.changes import GONE
 from sim.develop.checkpoints.resetting import heal
@@ -17,8 +16,7 @@ from sim.errors import RigError, SimError
 from sim.report.printable import one_line
 from sim.servers.data_parts import RecordedContents
 from sim.stacks.saved import checkpoints, freshness
-from sim.stacks.saved.checkpoints import FIRST_START, SET_ASIDE, Checkpoint
-from sim.support.locks import lock
+from sim.stacks.saved.checkpoints import FIRST_START, SET_ASIDE, Checkpoint, restarting
 from sim.support.wording import some
 from sim.testing.manifest_files import StackFiles, servers_without_client
 from sim.testing.resetting import release_databases, reset_contents
@@ -125,13 +123,6 @@ class Resets:
         for baseline in (*migrated, _WITHOUT_MIGRATION):
             freshness.forget(self.stack.id, baseline)
         self.stack.checkpoints.forget(*migrated)
-
-
-def restarting(stack_id: str) -> TextIO:
-    """Other commands wait for this lock, also when the tests have been killed and only this process is left."""
-    if (held := lock(checkpoints.restart_lock(stack_id), deadline_s=checkpoints.RESTART_TIMEOUT_S)) is None:
-        raise RigError(f"Another test run is still restarting stack {stack_id}.", next_step="wait for it")
-    return held
 
 
 def require_ready(problems: list[str]) -> None:

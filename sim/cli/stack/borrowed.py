@@ -5,22 +5,49 @@ from __future__ import annotations
 from contextlib import suppress
 from pathlib import Path
 
+import click
+
 from sim.cli.terminal.spinner import say, spinner
-from sim.errors import BadInput, RigError
-from sim.stacks.inventory import meant_manifests
-from sim.stacks.saved import checkpoints, cluster_state, freshness
+from sim.errors import EXIT_PASS, BadInput, RigError
+from sim.stacks.inventory import meant_manifests, resolve_stack_id
+from sim.stacks.saved import checkpoints, cluster_state, freshness, state
 from sim.support.locks import lock, try_lock
 from sim.support.wrapping import wrapped
+
+_NEED_NO_DATA = frozenset({"down", "ls"})
 
 
 def await_test_run(stack: str | None) -> None:
     """Waits while one restarts the stack that is meant. Its process goes on after pytest itself has been killed."""
-    stack_id = None
-    with suppress(BadInput, OSError):  # the command reports wrong settings if it needs them
-        stack_id = meant_manifests(stack)
-    if stack_id:
+    for stack_id in _meant(stack):
         _await_lock(checkpoints.abandoned_lock(stack_id), stack_id, shared=False)
         _await_lock(checkpoints.restart_lock(stack_id), stack_id, shared=True)
+        if state.borrowed_folder(stack_id).exists() and not state.owner_alive(stack_id):
+            _finish_return(stack_id)
+
+
+def _meant(stack: str | None) -> list[str]:
+    with suppress(BadInput, OSError):  # the command reports wrong settings if it needs them
+        return [meant_manifests(stack) or resolve_stack_id(stack)]
+    return [] if stack else state.borrowed()  # sim up chooses among several by its options
+
+
+def _finish_return(stack_id: str) -> None:
+    """Gives a documented stack its data back, after sim's own processes were killed together with pytest."""
+    from sim.documented.containers.data.lending import finish_return  # noqa: PLC0415 - loads the drivers
+
+    context = click.get_current_context()
+    if context.command.name in _NEED_NO_DATA:
+        return
+    with spinner(f"returning the data of stack {stack_id}, which a killed test run had borrowed"):
+        notes = finish_return(stack_id, is_late=True)
+    if notes is None:
+        return
+    for note in (f"A test run was killed. Stack {stack_id} has its data from before the tests again.", *notes):
+        say(wrapped(note, "note: ", "  "))
+    if context.command.name == "reset":  # as on a stack of manifests, where that is how one gets the data back
+        say("For its initial state, run sim reset again.")
+        context.exit(EXIT_PASS)
 
 
 def _await_lock(file: Path, stack_id: str, *, shared: bool) -> None:
@@ -34,7 +61,7 @@ def _await_lock(file: Path, stack_id: str, *, shared: bool) -> None:
 
 
 def warn_of_unreturned_data() -> None:
-    for stack_id in cluster_state.remembered():
+    for stack_id in (*cluster_state.remembered(), *state.borrowed()):
         with suppress(RigError):  # a command on that stack reports it
             if warning := freshness.unreturned_data_warning(stack_id):
                 say(wrapped(warning, "warning: ", "  "))

@@ -68,6 +68,10 @@ class DocumentedStack(LiveStack):
         """Restores the state just after startup. Raises SimError when the reset could not be attempted at all."""
         return self._resetter(compare_policies=True).run()
 
+    def close_circuits(self) -> None:
+        """After a fault, a gateway asks a service again only now and then. Raises SimError if it does not answer."""
+        self._resetter(compare_policies=False).close_circuits()
+
     def _resetter(self, *, compare_policies: bool) -> Resetter:
         return Resetter(
             self.id,

@@ -23,6 +23,11 @@ def available_memory_bytes() -> int:
     return int(Path("/proc/meminfo").read_text().partition("MemAvailable:")[2].split()[0]) * 1024
 
 
+def sync_disks() -> None:
+    """The engine does not flush the files that it copies into a container."""
+    os.sync()
+
+
 def free_disk_bytes() -> int:
     """A container's files are on the engine's disk."""
     return shutil.disk_usage("/").free

@@ -6,12 +6,13 @@ import secrets
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, TextIO
 
 from pydantic import TypeAdapter
 
 from sim.errors import RigError
 from sim.stacks.saved import state
+from sim.support.locks import lock
 from sim.support.redaction import GATE
 from sim.support.whole_files import replace_file, sync_to_disk
 
@@ -65,6 +66,18 @@ def file_of(stack_id: str, name: str) -> Path:
 def restart_lock(stack_id: str) -> Path:
     """A test run locks this file while it restarts the stack's pods."""
     return state.folder(stack_id) / "restarting.lock"
+
+
+def restarting(stack_id: str) -> TextIO:
+    """Other commands wait for this lock, also when the tests have been killed and only this process is left."""
+    if (held := lock(restart_lock(stack_id), deadline_s=RESTART_TIMEOUT_S)) is None:
+        raise RigError(f"Another test run is still restarting stack {stack_id}.", next_step="wait for it")
+    return held
+
+
+def tests_lock(stack_id: str) -> Path:
+    """Test processes share a lock on this file. Data that came back before they end would get their writes."""
+    return state.folder(stack_id) / "tests.lock"
 
 
 def abandoned_lock(stack_id: str) -> Path:

@@ -22,9 +22,9 @@ BEFORE_TESTS = "before-tests"
 _FRESH = TypeAdapter(RecordedContents)
 
 
-def save(stack_id: str, fresh: RecordedContents, baseline: str = "") -> None:
+def save(stack_id: str, fresh: RecordedContents, baseline: str = "", *, durable: bool = False) -> None:
     """Write atomically; readable only by the owner."""
-    replace_file(_file(stack_id, baseline), _FRESH.dump_json(fresh), 0o600)
+    replace_file(_file(stack_id, baseline), _FRESH.dump_json(fresh), 0o600, durable=durable)
 
 
 def load(stack_id: str, baseline: str = "") -> RecordedContents:
@@ -74,6 +74,8 @@ def set_aside_data(stack_id: str) -> str:
 
 def unreturned_data(stack_id: str) -> str:
     """Says that the stack does not have its developer's data, or only a part of any; empty if it does."""
+    if state.borrowed_folder(stack_id).exists():
+        return f"A test run has not restored the data of stack {stack_id}. sim up --stack {stack_id} does."
     finishing = f"The next sim reset --stack {stack_id} does"
     if checkpoint := checkpoints.load(stack_id, checkpoints.SET_ASIDE):
         if not checkpoint.is_complete:
@@ -127,6 +129,8 @@ def is_half_reset(stack_id: str) -> bool:
 
 def refuse_half_reset(stack_id: str) -> None:
     """Raises RigError for a half-reset stack: no verdict on it would be valid."""
+    if state.borrowed_folder(stack_id).exists() and not state.owner_alive(stack_id):
+        raise RigError(unreturned_data(stack_id))
     if is_half_reset(stack_id):
         raise RigError(
             f"The last reset of stack {stack_id} was interrupted.",

@@ -102,6 +102,15 @@ def reset_marker(stack_id: str) -> Path:
     return folder(stack_id) / "reset-begun"
 
 
+def borrowed_folder(stack_id: str) -> Path:
+    """It exists from before a test run borrows a documented stack until that has its data back."""
+    return folder(stack_id) / "borrowed"
+
+
+def borrowed() -> list[str]:
+    return [stack_id for stack_id in remembered() if borrowed_folder(stack_id).exists()]
+
+
 def save_authority(state: StackState) -> None:
     """Write that certificate, in a stack that has an ingress."""
     for server in state.plan.servers:

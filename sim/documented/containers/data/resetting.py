@@ -106,7 +106,7 @@ class Resetter:
             ]
             counts = [part.restore() for part in parts if part.kind == "broker"]
             counts += pool.map(lambda part: part.restore(), [part for part in parts if part.kind != "broker"])
-            answering = self._close_circuits()
+            answering = self.close_circuits()
             left = self._settle(pool, parts)
             configured = list(pool.map(_compared_again, settings, configured))
         restored = [
@@ -184,7 +184,7 @@ class Resetter:
             return f"{error.what} {error.evidence}"
         return ""
 
-    def _close_circuits(self) -> Restored:
+    def close_circuits(self) -> Restored:
         """Close the gateway's open circuit breakers.
 
         A gateway retries a failed service only now and then, so send requests until its circuit closes.

@@ -46,7 +46,8 @@ if TYPE_CHECKING:
 _AT_ONCE = 4
 _PLAN = TypeAdapter(Plan)
 _WITH_BINARY_LOGS = ("mysql", "mysql-cluster")
-_CLIENTS = ("gateway", "service")
+CLIENTS = ("gateway", "service")
+"""The kinds that write to the others."""
 
 
 def save(stack: DocumentedStack, target: Path) -> float:
@@ -54,7 +55,7 @@ def save(stack: DocumentedStack, target: Path) -> float:
 
     Raises BadInput for a stack with a fault in force or a server that is not running.
     """
-    _require_healthy(stack)
+    require_healthy(stack)
     saved = _as_saved(stack)
     with write_snapshot(target, saved) as file:
         if nodes := stack.plan.of_kind("rabbitmq"):
@@ -83,7 +84,7 @@ def _as_saved(stack: DocumentedStack) -> StackState:
     return replace(stack.saved, plan=replace(stack.plan, servers=tuple(servers)), secrets=secrets)
 
 
-def _require_healthy(stack: DocumentedStack) -> None:
+def require_healthy(stack: DocumentedStack) -> None:
     faults = [fault.fault for fault in active_faults.load(stack.id)]
     if is_stopped(stack.engine.client, stack.id):
         raise BadInput(f"Stack {stack.id} is stopped.", next_step=f"sim up --stack {stack.id}, which resumes it")
@@ -103,7 +104,7 @@ def _paused(stack: DocumentedStack) -> Iterator[None]:
 
     The undo steps are stored, so that the watchdog resumes the stack if this process is killed.
     """
-    names = [server.name for server in sorted(stack.plan.servers, key=lambda one: one.kind not in _CLIENTS)]
+    names = [server.name for server in sorted(stack.plan.servers, key=lambda one: one.kind not in CLIENTS)]
     undo = tuple(UndoStep("unpause", name) for name in reversed(names))
     record = ActiveFault("snapshot", tuple(names), undo, datetime.now(UTC).isoformat(timespec="seconds"))
     stack.engine.record_fault(record)
