@@ -140,9 +140,9 @@ def note_stack(context: click.Context, _option: click.Parameter, stack: str | No
 
 
 def mind_borrowed_stacks(stack: str | None, *, warns: bool) -> None:
-    from sim.stacks.saved import cluster_state  # noqa: PLC0415 - slow to load
+    from sim.stacks.saved import cluster_state, state  # noqa: PLC0415 - slow to load
 
-    if any(map(cluster_state.has_manifests, cluster_state.remembered())):
+    if state.borrowed() or any(map(cluster_state.has_manifests, cluster_state.remembered())):
         from sim.cli.stack import borrowed  # noqa: PLC0415
 
         borrowed.await_test_run(stack)
