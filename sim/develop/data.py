@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -15,11 +15,13 @@ from sim.cluster import streams
 from sim.cluster.pods.view import with_variables
 from sim.develop.control import WorkloadControl
 from sim.develop.workloads import Workloads
-from sim.errors import RigError, SimError, Unreachable
+from sim.errors import Refused, RigError, SimError, Unreachable
+from sim.manifests.discover.clusters import clients_of
 from sim.manifests.discover.model import Server
 from sim.servers.data_parts import RecordedContents
 from sim.servers.discovered.developing import OwnData, OwnServer, RowFiles, data_of
 from sim.servers.discovered.login import Login
+from sim.servers.endpoint import Endpoint
 from sim.support.waiting import poll
 
 ROWS = "rows"
@@ -100,6 +102,29 @@ class ServerData:
         rows = RowFiles(self.folder / fresh.other[ROWS] / quote(name, safe=""))
         client = OwnServer(self._login(server, pod), execute, rows)
         return data(name, self.control.spec(pod), client, fresh.own_servers[name], set_up=lambda: None)
+
+    def login_across_failover(self, server: Server) -> Login:
+        """Each new connection goes to a pod that is ready and takes writes at that moment."""
+        pods = self.workloads.pod_names(server.workload)
+
+        def ready_pods() -> list[str]:
+            return [pod for pod in pods if self.control.ready(pod)]
+
+        def route() -> Endpoint:
+            if len(pods) == 1:
+                return self.control.endpoint_at(pods[0], server.port)
+            for pod in ready_pods():
+                with suppress(Refused):  # a sharded server has no single primary
+                    if self._is_replica(server, pod):
+                        continue
+                return self.control.endpoint_at(pod, server.port)
+            raise Unreachable(f"{server.workload.name} has no ready pod that accepts writes.")
+
+        def peers(_addresses: Collection[str]) -> list[Endpoint]:
+            return [self.control.endpoint_at(pod, server.port) for pod in ready_pods()]
+
+        name, clients = server.workload.name, clients_of(server, self.workloads.inventory)
+        return Login(name, route, server.credentials, SystemClock(), peers=peers, clients=clients, workload=name)
 
     def _is_replica(self, server: Server, pod: str) -> bool:
         ask = server.store.ledger.access.is_replica if server.store.ledger else None

@@ -22,7 +22,8 @@ from sim.testing import messages
 
 _POLL_S = 0.1
 _READ_BYTES = 1 << 16
-_INTERRUPTIBLE = frozenset({"start", "join", "begin_turn", "inject", "reset", "adopt_contents"})
+_OF_A_TEST = {"connect", "run", "logs", "begin_writes", "count_writes"}
+_INTERRUPTIBLE = frozenset({"start", "join", "begin_turn", "inject", "reset", "adopt_contents"} | _OF_A_TEST)
 """Cleaning up always runs to its end."""
 _PRINTED = frozenset({"caveats", "last_reset", "beyond_checkpoints", "hint_at_manifests", "logs_of_turn"})
 """The calls whose results are text for pytest's output. The others give names and credentials to the tests."""

@@ -21,6 +21,11 @@ if TYPE_CHECKING:
 class ActiveFault:
     """An active fault; a ``with`` block heals it at its end."""
 
+    name: str
+    """As ``sim fault list`` has it."""
+    targets: tuple[str, ...]
+    """The pods that it has hit."""
+
     def __init__(self, handle: AbstractContextManager[object], name: str, targets: tuple[str, ...]) -> None:
         self._handle: AbstractContextManager[object] | None = handle
         self.name = name
@@ -45,7 +50,7 @@ class ActiveFault:
 
 
 class Faults:
-    """Injects faults into one stack. Targets are pods, applications, services or kinds (``rabbitmq``)."""
+    """Injects faults into one stack. Targets are pods, applications, services or kinds, each with all its pods."""
 
     def __init__(self, stack: LiveStack, topology: Topology) -> None:
         self._stack = stack
@@ -53,23 +58,27 @@ class Faults:
         self._active: list[ActiveFault] = []
 
     def kill(self, *targets: str) -> ActiveFault:
-        """``kill -9``; healing starts the server again."""
+        """``kill -9`` for the ``targets``; healing starts them again."""
         return self.inject("kill", *targets)
 
     def stop(self, *targets: str) -> ActiveFault:
-        """End by SIGTERM; healing starts the server again."""
+        """Ends the ``targets`` by SIGTERM; healing starts them again."""
         return self.inject("stop", *targets)
 
     def pause(self, *targets: str) -> ActiveFault:
-        """Freeze the processes: connections stay open, and nothing answers."""
+        """Freezes the ``targets``: connections stay open, and nothing answers."""
         return self.inject("pause", *targets)
 
     def latency(self, *targets: str, delay_s: float = 0.2, jitter_s: float = 0.0) -> ActiveFault:
-        """Delay every packet that reaches the targets."""
+        """Delays every packet that reaches the ``targets`` by ``delay_s``, give or take ``jitter_s``."""
         return self.inject("latency", *targets, delay_s=delay_s, jitter_s=jitter_s)
 
     def inject(self, name: str, *targets: str, against: tuple[str, ...] = (), **options: float) -> ActiveFault:
-        """Any fault that ``sim fault list`` names and that stays active. Raises RigError when no effect was seen."""
+        """The fault of ``sim fault list`` with that ``name``, if it stays active. Raises RigError without an effect.
+
+        A partition cuts the ``targets`` off from the servers in ``against``; default: from all others. ``options`` are
+        those of the fault, from the table below.
+        """
         from sim.checks.operations import FAULT
         from sim.clock import SystemClock
         from sim.develop.opening import faults_of

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
 
 
 def pytest_sim_migrate(platform: Platform, services: tuple[str, ...]) -> None:
-    """Prepare the servers once for a test run; each reset restores what this leaves.
+    """A hook for ``conftest.py``. It prepares the ``platform`` once for a test run; each reset restores what it leaves.
 
     ``services`` are the names in the marks of the selected tests.
     """

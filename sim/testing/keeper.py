@@ -32,7 +32,7 @@ _LOCK_DEADLINE_S = 5.0
 
 
 class OwnManifests(TypedDict):
-    """``paths`` are below ``root``. ``stack``: a developer's, to use instead. ``run`` tells test runs apart."""
+    """``paths`` are below ``root``. ``stack``: a developer's of either kind. ``run`` tells test runs apart."""
 
     root: str
     paths: list[str]
@@ -50,6 +50,7 @@ class KeeperRequest:
     broker_cluster: bool = False
     idle_s: float = 0.0
     manifests: OwnManifests | None = None
+    runs_services: bool = False
 
 
 def save(folder: Path, request: KeeperRequest) -> None:
@@ -99,14 +100,26 @@ def _run_stack(folder: Path) -> TextIO:
 
 
 def _started(wanted: KeeperRequest) -> AbstractContextManager[Platform]:
-    if own := wanted.manifests:
-        from sim.testing.manifests import borrowed_stack, started_manifests  # noqa: PLC0415
+    from sim.stacks.saved.cluster_state import has_manifests  # noqa: PLC0415
 
-        os.chdir(own["root"])
-        return borrowed_stack(own["stack"]) if own["stack"] else started_manifests(own["paths"], own["images"], print)
-    from sim.testing.starting import started  # noqa: PLC0415
+    own = wanted.manifests
+    if own is None:
+        from sim.testing.starting import started  # noqa: PLC0415
 
-    return started(wanted.services, topology=wanted.topology or None, broker_cluster=wanted.broker_cluster)
+        return started(
+            wanted.services,
+            topology=wanted.topology or None,
+            services=wanted.runs_services,
+            broker_cluster=wanted.broker_cluster,
+        )
+    if own["stack"] and not has_manifests(own["stack"]):
+        from sim.testing.borrowed import borrowed_documented  # noqa: PLC0415
+
+        return borrowed_documented(own["stack"])
+    from sim.testing.manifests import borrowed_stack, started_manifests  # noqa: PLC0415
+
+    os.chdir(own["root"])
+    return borrowed_stack(own["stack"]) if own["stack"] else started_manifests(own["paths"], own["images"], print)
 
 
 def _until_unused(folder: Path) -> TextIO:

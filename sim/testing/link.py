@@ -2,7 +2,8 @@
 
 Tests patch ``os``, ``subprocess``, ``socket``, ``time`` and ``open``, by hand or through pyfakefs, freezegun and
 gevent, perhaps before this module is imported. So it calls only ``posix``, the C module behind ``os``, which those
-leave alone, and it reads no clock: the deadlines are the agent's.
+leave alone, and it reads no clock: the deadlines are the agent's. Where gevent has made threads into greenlets, as
+importing Locust does, it lets those run while it waits.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from sim.testing import before_tests, messages
 _PACKAGE_PARENT = __file__.rsplit("/", 3)[0]
 _READ_BYTES = 1 << 16
 _EVIDENCE_BYTES = 600
+_GREENLET_POLL_S = 0.01
 
 
 class AgentLink:
@@ -37,6 +39,12 @@ class AgentLink:
         """Whether this process has an agent."""
         agent = self._agents.get(posix.getpid())
         return agent is not None and not agent.ended
+
+    @property
+    def busy(self) -> bool:
+        """Whether a call of another thread is under way, which a new one would have to wait for."""
+        agent = self._agents.get(posix.getpid())
+        return agent is not None and agent.lock.locked()
 
     def call(self, operation: str, *arguments: object, say: Callable[[str], None] | None = None) -> Any:
         """The result of a method of :class:`.operations.Operations`. Raises what that raises, or RigError."""
@@ -71,13 +79,15 @@ class _Agent:
     def __init__(self, python: str, environment: Mapping[str, str]) -> None:
         self.ended = False
         self._python, self._environment = python, environment
-        self._lock = _thread.allocate_lock()
+        self.lock = _thread.allocate_lock()
         self._pid = self._number = 0
         self._descriptors: tuple[int, ...] = ()
         self._unread = self._output = b""
 
     def call(self, operation: str, arguments: tuple[object, ...], say: Callable[[str], None] | None) -> Any:
-        with self._lock:
+        while _has_greenlets() and self.lock.locked():  # to block would also stop the greenlet that has the lock
+            sys.modules["gevent"].sleep(_GREENLET_POLL_S)
+        with self.lock:
             if self.ended:
                 raise self._gone()
             if not self._pid:
@@ -142,6 +152,8 @@ class _Agent:
 
     def _line(self) -> bytes:
         while b"\n" not in self._unread:
+            if _has_greenlets():
+                sys.modules["gevent.socket"].wait_read(self._answers)
             data = posix.read(self._answers, _READ_BYTES)
             if not data:
                 self._reap()
@@ -161,6 +173,11 @@ class _Agent:
             evidence=self._output.decode(errors="replace"),
             next_step="run it again; a test that kills all its child processes also kills the helper",
         )
+
+
+def _has_greenlets() -> bool:
+    monkey = sys.modules.get("gevent.monkey")
+    return monkey is not None and monkey.is_module_patched("threading") and "gevent.socket" in sys.modules
 
 
 def outside_of_tests(environment: Mapping[str, str]) -> AgentLink:

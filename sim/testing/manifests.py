@@ -21,11 +21,11 @@ from sim.errors import BadInput, RigError, SimError
 from sim.manifests.read.chart_options import DEFAULT_RELEASE
 from sim.stacks.inventory import meant_manifests
 from sim.stacks.saved import checkpoints, freshness, state
-from sim.stacks.saved.checkpoints import FIRST_START, SET_ASIDE
+from sim.stacks.saved.checkpoints import FIRST_START, SET_ASIDE, restarting
 from sim.support.settings.project import Project, find_project
 from sim.support.wording import Say
 from sim.testing import NO_RESET, QUICK, RESTART
-from sim.testing.manifest_resets import Resets, require_ready, restarting
+from sim.testing.manifest_resets import Resets, require_ready
 from sim.testing.platform import Platform, Service
 from sim.topology.plan.model import ServerKind
 from sim.verdict import Fidelity
@@ -67,6 +67,9 @@ class ManifestPlatform(Platform):
         notes = [*self._resets.notes, *self._stack.checkpoints.notes]
         del self._resets.notes[:], self._stack.checkpoints.notes[:]
         return self._resets.was_quick, notes
+
+    def _absent(self, name: str) -> BadInput | None:  # noqa: ARG002 - all workloads are started
+        return None
 
     def _operator(self, kind: ServerKind) -> Mapping[str, str]:
         return self.service(kind).environment
@@ -128,8 +131,6 @@ def not_held_of(stack_id: str) -> list[str]:
 @contextmanager
 def borrowed_stack(stack_id: str) -> Iterator[ManifestPlatform]:
     """Tests begin with the data that it has now, and it gets that back after the last."""
-    if not meant_manifests(stack_id):
-        raise BadInput(f"--sim-stack: no stack {stack_id!r} runs your manifests.", next_step="sim ls, or sim up PATH")
     with ExitStack() as borrowed:
         with restarting(stack_id):
             stack = open_manifests(stack_id, only_started=True)

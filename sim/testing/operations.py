@@ -6,18 +6,20 @@ import os
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
+from dataclasses import astuple
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TextIO
 
 from sim.errors import RigError, SimError
-from sim.support.locks import try_lock
+from sim.stacks.saved.cluster_state import has_manifests
+from sim.support.locks import try_lock, wait_for_lock
 from sim.support.redaction import GATE
 from sim.support.settings.project import find_project, other_manifests
 from sim.support.wording import Say
 from sim.testing import QUICK, shared
 from sim.testing.faults import ActiveFault
 from sim.testing.keeper import KeeperRequest, OwnManifests
-from sim.testing.marks import Mark, names_of, request_for
+from sim.testing.marks import Mark, check_options, names_of, request_for, runs_services
 from sim.testing.platform import Platform
 from sim.testing.server_logs import logs_since
 from sim.testing.starting import open_platform, started
@@ -25,6 +27,7 @@ from sim.topology.plan.model import ServerKind
 
 if TYPE_CHECKING:
     from sim.stacks.live_stack import LiveStack
+    from sim.testing.counting import Counting
 
 _Stack = tuple[str, tuple[str, ...]]
 """Its name and its servers."""
@@ -37,12 +40,14 @@ class Operations:
         self._turn = ExitStack()
         self._platform: Platform | None = None
         self._shared: shared.SharedStack | None = None
+        self._stacks: dict[bool, tuple[shared.SharedStack, KeeperRequest] | SimError] = {}
+        """By whether the services run: the stack that this agent has joined, or why it could not."""
         self._abandoned: TextIO | None = None
-        self._refusal: SimError | None = None
         self._services: tuple[str, ...] = ()
         self._turn_began_s = 0.0
         self._valid_marks: set[str] = set()
         self._faults: dict[str, ActiveFault] = {}
+        self._countings: dict[str, Counting] = {}
 
     def start(self, only: Sequence[str], topology: str | None, services: bool, broker_cluster: bool) -> _Stack:
         """A stack of this agent's own, until :meth:`close`."""
@@ -61,13 +66,20 @@ class Operations:
         return self._platform.name, self._platform.servers
 
     def join_manifests(self, mark: Any, all_marks: Sequence[Any], manifests: OwnManifests) -> _Stack:
-        """As :meth:`join`. All workloads start, so a mark need not name any."""
+        """As :meth:`join`, for manifests or a borrowed stack. All that it has runs, so a mark need not name any."""
+        own_mark = Mark(*mark) if mark else Mark((), {})
+        check_options(own_mark)
+        own_names = list(map(str, own_mark.args))
+        is_documented = bool(manifests["stack"]) and not has_manifests(manifests["stack"])
+        if is_documented:
+            from sim.testing.borrowed import require_running  # noqa: PLC0415 - slow to load
+
+            require_running(manifests["stack"], own_names)
         names = sorted({str(name) for arguments, _ in all_marks for name in arguments})
-        self._shared = self._shared or self._joined(lambda: KeeperRequest(tuple(names), manifests=manifests))
-        self._platform = self._shared.platform
-        for name in mark[0] if mark else ():
-            self._platform.service(str(name))
-        return self._platform.name, self._platform.servers
+        platform = self._use(lambda: KeeperRequest(tuple(names), manifests=manifests), with_services=True)
+        for name in () if is_documented else own_names:
+            platform.service(name)
+        return platform.name, platform.servers
 
     def default_deployment(self, folder: str) -> list[str]:
         """Returns its name, if the project has one."""
@@ -93,31 +105,43 @@ class Operations:
     def join(self, mark: Any, all_marks: Sequence[Any], settings: Sequence[str]) -> _Stack:
         """Checks one test's mark, then uses the stack that has what all tests need, until :meth:`close`."""
         folder, root, given, keep = settings
-        if self._shared is None or repr(mark) not in self._valid_marks:
+
+        def topology() -> Path | None:
             with suppress(OSError):
                 os.chdir(folder)
             found = Path(root, given) if given else find_project(Path(root)).topology
-            topology = found and found.resolve()
-            names_of(mark and Mark(*mark), topology)
-            self._valid_marks.add(repr(mark))
-            self._shared = self._shared or self._joined(
-                lambda: request_for([Mark(*each) for each in all_marks], topology, keep)
-            )
-        self._platform = self._shared.platform
-        return self._platform.name, self._platform.servers
+            return found and found.resolve()
 
-    def _joined(self, make_request: Callable[[], KeeperRequest]) -> shared.SharedStack:
-        """A stack that did not come up is not tried again for every test."""
-        if self._refusal is not None:
-            raise self._refusal
-        try:
-            request = make_request()
-            stack = shared.join(request)
-        except SimError as error:
-            self._refusal = error
-            raise
+        if repr(mark) not in self._valid_marks:
+            names_of(mark and Mark(*mark), topology())
+            self._valid_marks.add(repr(mark))
+        marks, with_services = [Mark(*each) for each in all_marks], runs_services(Mark(*mark))
+        platform = self._use(
+            lambda: request_for(marks, topology(), keep, with_services=with_services), with_services=with_services
+        )
+        return platform.name, platform.servers
+
+    def _use(self, make_request: Callable[[], KeeperRequest], *, with_services: bool) -> Platform:
+        """Makes that stack the one of the next turn. One that did not come up is not tried again for every test."""
+        if with_services not in self._stacks:
+            try:
+                request = make_request()
+                self._stacks[with_services] = self._join(request), request
+            except SimError as error:
+                self._stacks[with_services] = error
+        if isinstance(joined := self._stacks[with_services], SimError):
+            raise joined
+        self._shared, request = joined
+        self._services, self._platform = request.services, self._shared.platform
+        return self._platform
+
+    def _join(self, request: KeeperRequest) -> shared.SharedStack:
+        from sim.stacks.saved.checkpoints import tests_lock  # noqa: PLC0415 - slow to load
+
+        stack = shared.join(request)
         self._held.callback(stack.leave)
-        self._services = request.services
+        if request.manifests and request.manifests["stack"]:
+            self._held.enter_context(wait_for_lock(tests_lock(stack.platform.name), shared=True))
         return stack
 
     def begin_turn(self, baseline: str, how: str = QUICK) -> tuple[str, ...] | None:
@@ -146,7 +170,34 @@ class Operations:
 
     def end_turn(self) -> None:
         with self._turn:
-            self.heal_all()
+            try:
+                self.heal_all()
+            finally:
+                for key in list(self._countings):
+                    self.end_writes(key)
+
+    def connect(self, stack_id: str, source: str, target: str, port: int | str | None, timeout_s: float) -> str:
+        return self._opened(stack_id)._connect(source, target, port, timeout_s)  # noqa: SLF001 - as below
+
+    def run(self, stack_id: str, pod: str, words: Sequence[str], timeout_s: float) -> tuple[object, ...]:
+        return astuple(self._opened(stack_id)._run(pod, words, timeout_s))  # noqa: SLF001 - as below
+
+    def logs(self, stack_id: str, name: str, since_start: bool) -> str:
+        return self._opened(stack_id)._logs(name, None if since_start else self._turn_began_s or None)  # noqa: SLF001
+
+    def begin_writes(self, stack_id: str, key: str, server: str, pace: Sequence[float]) -> None:
+        """Writes to sim's ledger until :meth:`count_writes`. The caller ends with :meth:`end_writes` in any case."""
+        from sim.testing.counting import Counting, Pace  # noqa: PLC0415 - slow to load
+
+        self._countings[key] = Counting(self._opened(stack_id)._ledger(server), Pace(*pace))  # noqa: SLF001 - as below
+        self._countings[key].start()
+
+    def count_writes(self, key: str) -> tuple[object, ...]:
+        return tuple(self._countings[key].finish())
+
+    def end_writes(self, key: str) -> None:
+        if counting := self._countings.pop(key, None):
+            counting.close()
 
     def service(self, stack_id: str, name: str) -> tuple[object, ...]:
         found = self._opened(stack_id).service(name)

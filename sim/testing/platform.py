@@ -8,15 +8,16 @@ from __future__ import annotations
 
 import functools
 import os
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, cast
 
 from sim.errors import BadInput
 from sim.services.contract.queues import events_queue, requests_queue
-from sim.testing import NO_RESET, QUICK, RESTART, accounts
+from sim.testing import NO_RESET, QUICK, RESTART, accounts, arguments
+from sim.testing.answers import CommandResult, Connection, WriteCounts, Writes
 from sim.testing.faults import Faults, LinkedFaults
 from sim.testing.link import AgentLink, outside_of_tests
 
@@ -24,9 +25,13 @@ if TYPE_CHECKING:
     from sim.documented.containers.stack import DocumentedStack
     from sim.stacks.live_stack import LiveStack
     from sim.support.wording import Say
-    from sim.topology.plan.model import Plan, ServerKind
+    from sim.testing.counting import Counting, Pace
+    from sim.testing.ledgers import ServerLedger
+    from sim.topology.plan.model import Plan, ServerKind, ServerSpec
 
-NO_RESTART = "A reset with a restart is for your own manifests: sim_manifests, --sim-stack or manifests=."
+NO_RESTART = (
+    "A reset with a restart needs a checkpoint: --sim-stack, or your own manifests (sim_manifests, manifests=)."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,12 +39,13 @@ class Service:
     """One service's configuration: its environment, its accounts, and the names of its queues."""
 
     name: str
+    """That of its Deployment."""
     environment: Mapping[str, str]
     """Every variable of the service's contract, with published ports; a program started with them is connected."""
     queues: tuple[str, ...] = ()
     """The ``queues`` that the topology gives it, beside those of the contract."""
     url: str = ""
-    """For an application of your manifests, that of its main port."""
+    """That of its main HTTP port; empty unless it runs on the stack."""
     servers: Mapping[str, Sequence[Mapping[str, str]]] | None = None
     """For a workload of your manifests, the variables of the servers that it uses or is, by their kind."""
 
@@ -48,26 +54,32 @@ class Service:
 
     @property
     def mysql(self) -> accounts.MySql:
+        """Its account on its MySQL or MariaDB. Like the next five, this raises BadInput if it uses none."""
         return accounts.mysql(self._account("mysql", "DB_HOST", "database"))
 
     @property
     def postgresql(self) -> accounts.PostgreSql:
+        """Its account on its PostgreSQL."""
         return accounts.postgresql(self._account("postgresql", "PGHOST", "PostgreSQL"))
 
     @property
     def mongodb(self) -> accounts.MongoDb:
+        """Its account on its MongoDB."""
         return accounts.mongodb(self._account("mongodb", "MONGODB_URI", "MongoDB"))
 
     @property
     def rabbitmq(self) -> accounts.RabbitMq:
+        """Its account on the broker."""
         return accounts.rabbitmq(self._account("rabbitmq", "RABBITMQ_HOSTS", "broker"))
 
     @property
     def redis(self) -> accounts.Redis:
+        """Its account on its Redis."""
         return accounts.redis(self._account("redis", "REDIS_HOST", "cache"))
 
     @property
     def bucket(self) -> accounts.Bucket:
+        """Its bucket, with its key."""
         return accounts.bucket(self._account("object-store", "AWS_BUCKET", "bucket"))
 
     @property
@@ -92,7 +104,10 @@ class Service:
 
 
 class Platform:
-    """A running stack. Everything here is stable API; ``sim.platform`` makes one."""
+    """A running stack. A name is that of a service, a server, a kind of server or a pod, as in sim's commands."""
+
+    faults: Faults
+    """The same as the fixture ``sim_faults``."""
 
     def __init__(self, stack: LiveStack) -> None:
         from sim.topology.load import parse_topology
@@ -111,10 +126,11 @@ class Platform:
 
     @property
     def servers(self) -> tuple[str, ...]:
+        """The names of all its pods."""
         return tuple(server.name for server in self._stack.plan.servers)
 
     def service(self, name: str) -> Service:
-        """By its key (``orders``) or its deployment's name. Raises BadInput when this stack lacks what it uses."""
+        """What ``sim_service`` is for the service with that ``name``. Raises BadInput without its servers."""
         from sim.documented.servers.planning.connections import service_variables
         from sim.topology.plan.resolver import server_called
         from sim.topology.programs import programs
@@ -128,47 +144,180 @@ class Platform:
             raise BadInput(
                 f"This stack was not started for {name}.", next_step=f"add {name!r} to the services it is started for"
             ) from None
-        return Service(
-            spec.app, found, next(one.queues for one in programs(self._topology).values() if one.name == spec.app)
-        )
+        queues = next(one.queues for one in programs(self._topology).values() if one.name == spec.app)
+        return Service(spec.app, found, queues, self._url_of(spec.app))
+
+    def _url_of(self, app: str) -> str:
+        for server in self._stack.plan.servers:
+            if server.app == app and any(port.name == "http" and port.published for port in server.ports):
+                return f"http://{self._stack.engine.endpoint(server.name, 'http')}"
+        return ""
 
     def environment(self, service: str) -> Mapping[str, str]:
-        """The variables that connect a program in the service's place."""
+        """The variables that connect a program in the place of ``service``."""
         return self.service(service).environment
 
     def mysql(self, service: str) -> accounts.MySql:
+        """The account of ``service`` on its MySQL or MariaDB."""
         return self.service(service).mysql
 
     def postgresql(self, service: str) -> accounts.PostgreSql:
+        """The account of ``service`` on its PostgreSQL."""
         return self.service(service).postgresql
 
     def mongodb(self, service: str) -> accounts.MongoDb:
+        """The account of ``service`` on its MongoDB."""
         return self.service(service).mongodb
 
     def url(self, application: str) -> str:
-        """That of an application of your manifests."""
+        """Where this machine reaches the main HTTP port of ``application``, such as the ``gateway``."""
         if not (url := self.service(application).url):
-            raise BadInput(f"{application} has no URL.", next_step="name a workload of your manifests that has a port")
+            raise BadInput(
+                f"{application} has no URL: it has no port, or does not run on this stack.",
+                next_step=f"on the documented platform, mark the test: sim({application!r}, services=True)",
+            )
         return url
 
     def rabbitmq(self, service: str = "") -> accounts.RabbitMq:
-        """The service's own account; without a name the operator's, who may use every queue and exchange."""
+        """The account of ``service``; without a name the operator's, who may use every queue and exchange."""
         return self.service(service).rabbitmq if service else accounts.rabbitmq(self._operator("rabbitmq"))
 
     def redis(self, service: str = "") -> accounts.Redis:
-        """The service's own account; without a name the operator's, who may touch every key."""
+        """The account of ``service``; without a name the operator's, who may touch every key."""
         return self.service(service).redis if service else accounts.redis(self._operator("redis"))
 
     def bucket(self, service: str) -> accounts.Bucket:
+        """The bucket of ``service``, with its key."""
         return self.service(service).bucket
 
     def reset(self, *, restart: bool = False) -> None:
         """Heal all faults; put data, messages and definitions back to what they were after the start, or the migration.
 
-        ``restart``, for your own manifests, returns to their checkpoint and restarts all pods. Raises RigError when
-        something is left.
+        ``restart``, for your own manifests or a borrowed stack, returns to the checkpoint and restarts the pods. Raises
+        RigError when something is left.
         """
         self._reset_to("", RESTART if restart else QUICK)
+
+    def connect(self, source: str, target: str, port: int | str | None = None, *, timeout_s: float = 1.0) -> Connection:
+        """Tries a TCP connection from inside the pod of ``source`` to that of ``target``. Their images need no program.
+
+        The answer is ``"open"``; ``"blocked"`` if the port accepts connections in its own pod, but two attempts from
+        the source got no connection within ``timeout_s``; or ``"closed"`` if nothing listens there, whatever the
+        NetworkPolicies say. ``port`` is a number or a name of the target's container; default: its main port. Of
+        several replicas the first is meant, unless you name a pod.
+        """
+        arguments.require_names(source=source, target=target)
+        arguments.require_positive(timeout_s=timeout_s)
+        return Connection(self._connect(source, target, port, timeout_s))
+
+    def run(self, pod: str, *command: str | int | Path, timeout_s: float = 60.0) -> CommandResult:
+        """Runs a ``command`` in the main container of ``pod``, or of the first replica. No shell reads its words.
+
+        A command that fails raises nothing. One that has not ended after ``timeout_s`` raises RigError, and a
+        container that does not run raises Unreachable.
+        """
+        arguments.require_names(pod=pod)
+        arguments.require_positive(timeout_s=timeout_s)
+        return self._run(pod, arguments.command_words(command), timeout_s)
+
+    def logs(self, name: str, *, since_start: bool = False) -> str:
+        """What all pods of ``name`` have logged during this test, across restarts; with ``since_start``, also before.
+
+        The stack's secrets read ``[redacted]``, so look for that word to find one that was logged.
+        """
+        arguments.require_names(name=name)
+        return self._logs_of_test(name, since_start)
+
+    @contextmanager
+    def writes(
+        self,
+        server: str = "",
+        *,
+        write: Callable[[str], object] | None = None,
+        read: Callable[[], Iterable[object]] | None = None,
+        rate_per_s: float = 20.0,
+        timeout_s: float = 60.0,
+        settle_s: float = 5.0,
+    ) -> Iterator[Writes]:
+        """A ``with`` block during which ``rate_per_s`` ids are written, one at a time. Inject your faults inside it.
+
+        With a ``server``, sim writes to a table, quorum queue, topic, key prefix or bucket of its own there, and
+        removes that afterwards. Or give two functions. ``write(id)`` is called in another thread, once for each id, a
+        string of at most 32 characters. The write is acknowledged unless it raises or returns a false value other than
+        None, such as a response of requests with an error status. ``read()`` returns the stored ids as strings, bytes
+        or rows of one column, each as often as it is stored; other ids are ignored.
+
+        The block begins once five writes are acknowledged, and raises RigError if they are not. At its end, sim writes
+        on until five more are, for up to ``timeout_s``. Then it reads, and retries a read that raises for as long
+        again. While ids are missing it reads again, until none has arrived for ``settle_s``. It heals no fault.
+        """
+        from sim.testing.counting import Counting, Pace
+        from sim.testing.own_writes import OwnWrites
+
+        arguments.require_one_destination(server, write, read)
+        arguments.require_positive(rate_per_s=rate_per_s, timeout_s=timeout_s, settle_s=settle_s)
+        pace, counted = Pace(rate_per_s, timeout_s, settle_s), Writes()
+        counting = Counting(OwnWrites(write, read), pace) if write and read else self._counting_on(server, pace)
+        with closing(counting):
+            counting.start()
+            yield counted
+            counted._counts = counting.finish()  # noqa: SLF001 - no part of the users' API
+
+    def _counting_on(self, server: str, pace: Pace) -> Counting | _LinkedCounting:
+        from sim.testing.counting import Counting
+
+        return Counting(self._ledger(server), pace)
+
+    def _ledger(self, server: str) -> ServerLedger:
+        from sim.testing.ledgers import ledger_on
+
+        return ledger_on(self._stack, self._pod(server))
+
+    def _connect(self, source: str, target: str, port: int | str | None, timeout_s: float) -> str:
+        from sim.testing.pods import try_connection
+
+        return try_connection(self._stack, self._pod(source), self._pod(target), port, timeout_s)
+
+    def _run(self, pod: str, words: Sequence[str], timeout_s: float) -> CommandResult:
+        from sim.testing.pods import run_command
+
+        return run_command(self._stack, self._pod(pod), words, timeout_s)
+
+    def _logs_of_test(self, name: str, since_start: bool) -> str:  # noqa: ARG002 - only an agent knows of tests
+        return self._logs(name, None)
+
+    def _logs(self, name: str, since_s: float | None) -> str:
+        from sim.testing.server_logs import merged_log
+        from sim.topology.plan.resolver import pods_called
+
+        try:
+            pods = pods_called([name], self._stack.plan_with_jobs)
+        except BadInput as error:
+            raise self._absent(name) or error from None
+        return merged_log(self._stack, [pod.name for pod in pods], since_s)
+
+    def _pod(self, name: str) -> ServerSpec:
+        from sim.topology.plan.resolver import server_called
+
+        try:
+            return server_called(name, self._stack.plan)
+        except BadInput as error:
+            raise self._absent(name) or error from None
+
+    def _absent(self, name: str) -> BadInput | None:
+        """The error for what the topology has, and this stack does not run."""
+        from sim.topology.plan.resolver import pods_called
+
+        try:
+            meant = {pod.app for pod in pods_called([name], self._whole_plan)}
+        except BadInput:
+            return None
+        if meant & {server.app for server in self._stack.plan.servers}:
+            return None
+        return BadInput(
+            f"{name} does not run on stack {self.name}.",
+            next_step=f"name it in the test's mark: sim({name!r}, services=True)",
+        )
 
     def _caveats(self, _how: str) -> list[str]:
         """Says in a line each how this stack differs from what was asked for, with that reset between tests."""
@@ -179,13 +328,14 @@ class Platform:
         return False, []
 
     def _reset_to(self, baseline: str, how: str = QUICK) -> None:
-        from sim.testing.resetting import reset_contents
+        from sim.testing.resetting import await_services, reset_contents
 
         if how == RESTART:
             raise BadInput(NO_RESTART)
         self.faults.heal_all()
         if how != NO_RESET:
             reset_contents(self._stack, baseline)
+            await_services(cast("DocumentedStack", self._stack))
 
     def _adopt(self, baseline: str) -> None:
         from sim.testing.resetting import adopt_contents
@@ -249,11 +399,43 @@ class LinkedPlatform(Platform):
         variables: Mapping[str, str] = self._look_up("operator", kind)
         return variables
 
+    def _counting_on(self, server: str, pace: Pace) -> _LinkedCounting:
+        return _LinkedCounting(self._link, self._name, server, pace)
+
+    def _connect(self, source: str, target: str, port: int | str | None, timeout_s: float) -> str:
+        return str(self._link.call("connect", self._name, source, target, port, timeout_s))
+
+    def _run(self, pod: str, words: Sequence[str], timeout_s: float) -> CommandResult:
+        return CommandResult(*self._link.call("run", self._name, pod, words, timeout_s))
+
+    def _logs_of_test(self, name: str, since_start: bool) -> str:
+        return str(self._link.call("logs", self._name, name, bool(since_start)))
+
     def _look_up(self, operation: str, name: str) -> Any:
-        """The last answer serves where no agent runs: in a forked child, and after the ``with`` block."""
-        if self._link.running or (operation, name) not in self._answers:
+        """The last answer serves where no agent runs: in a forked child, and after the ``with`` block.
+
+        It also serves while the agent heals a fault, or a test's writer would wait for that, and measure it.
+        """
+        if (self._link.running and not self._link.busy) or (operation, name) not in self._answers:
             self._answers[operation, name] = self._link.call(operation, self._name, name)
         return self._answers[operation, name]
+
+
+class _LinkedCounting:
+    """A :class:`.counting.Counting` in the agent, which has the drivers."""
+
+    def __init__(self, link: AgentLink, stack_id: str, server: str, pace: Pace) -> None:
+        self._link, self._stack_id, self._server, self._pace = link, stack_id, server, pace
+        self._key = f"{id(self):x}"
+
+    def start(self) -> None:
+        self._link.call("begin_writes", self._stack_id, self._key, self._server, self._pace)
+
+    def finish(self) -> WriteCounts:
+        return WriteCounts(*self._link.call("count_writes", self._key))
+
+    def close(self) -> None:
+        self._link.clean_up("end_writes", self._key)
 
 
 @contextmanager
@@ -270,10 +452,12 @@ def platform(
 ) -> Iterator[Platform]:
     """Start documented servers, and remove them at the end of the ``with`` block, whichever way it is left.
 
-    ``only`` names services: what these use is started, and your own program takes their place; ``services`` starts
-    their stand-ins, too. It may also name servers. Without names the whole platform is started. ``topology`` is a file
-    of your own. ``broker_cluster`` starts every documented RabbitMQ node instead of one. ``say`` receives progress
-    messages. ``migrate`` is called with the platform before the block, and ``reset`` restores what it leaves.
+    ``only`` names services: what these use is started, and your own program takes their place. It may also name
+    servers. Without names the whole platform is started. ``services`` starts the named services too, under their
+    NetworkPolicies. ``topology`` is a file of your own. ``broker_cluster`` starts every documented RabbitMQ node
+    instead of one. ``say`` receives progress messages. ``migrate`` is called with the platform before the block, and
+    ``reset`` restores what it leaves; its exception reaches you.
+
     ``manifests`` names a deployment of ``sim.toml``, or paths. Those start instead, as with ``sim up``; ``images`` is
     then its ``--image``. Without any argument, the project's default deployment starts, if it has one.
 

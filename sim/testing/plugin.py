@@ -38,7 +38,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="How long the servers keep running for the next test run, such as 10m. Default: remove them at once.",
     )
     parser.getgroup("sim").addoption(
-        "--sim-stack", metavar="ID", default="", help="Use that stack of sim up PATH, and restore its data afterwards."
+        "--sim-stack", metavar="ID", default="", help="Borrow that stack of sim up, and restore its data afterwards."
     )
     parser.addini("sim_manifests", "What to start, as for sim up. Default: the deployment of sim.toml.", type="args")
     parser.addini("sim_reset", f"The reset before each test: {', '.join(RESETS)}.", type="string", default=QUICK)
@@ -55,7 +55,7 @@ def pytest_configure(config: pytest.Config) -> None:
         raise pytest.UsageError(f"sim_reset = {config.getini('sim_reset')}: it must be one of {', '.join(RESETS)}")
     config.addinivalue_line(
         "markers",
-        f"{_MARK}(*services, broker_cluster=False, reset='quick'): start what these services use; see sim_service",
+        f"{_MARK}(*names, services=False, broker_cluster=False, reset='quick'): start what these services use",
     )
 
 
@@ -104,9 +104,10 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
             checkpoints,
             cluster_state,
             freshness,
+            state,
         )
 
-        if stack not in cluster_state.remembered():
+        if stack not in (*cluster_state.remembered(), *state.remembered()):
             return
         for note in checkpoints.take_notes(stack):
             terminalreporter.write_line(f"sim: {note}", yellow=True)

@@ -12,6 +12,7 @@ from contextlib import nullcontext
 from functools import partial
 
 from sim.documented.containers.data.configured import ConfiguredServer
+from sim.documented.containers.data.snapshot import CLIENTS
 from sim.documented.containers.lifecycle import record_baseline
 from sim.documented.containers.resuming import has_stopped_parts, resume
 from sim.documented.containers.stack import DocumentedStack
@@ -47,7 +48,7 @@ def release_databases(stack: LiveStack, fresh: RecordedContents) -> None:
 
 def reset_contents(stack: LiveStack, baseline: str = "", deadline_s: float = _DEADLINE_S) -> None:
     """Raises RigError, which names what is left, when something cannot be restored."""
-    _heal(stack)
+    heal(stack)
     fresh = freshness.load(stack.id, baseline)
     parts = {part.name: part for part in stack.data_parts(fresh)}
     known = fresh.settings or {}
@@ -77,7 +78,28 @@ def reset_contents(stack: LiveStack, baseline: str = "", deadline_s: float = _DE
         )
 
 
-def _heal(stack: LiveStack) -> None:
+def reset_server(stack: LiveStack, part: Part, settings: ConfiguredServer | None, deadline_s: float) -> str:
+    """Returns what is left, or why the reset has failed."""
+
+    def restore() -> str:
+        return "; ".join(what for one in _restore(stack, part, settings) for what in _leftovers(one))
+
+    try:
+        return poll(restore, stack.clock, deadline_s=deadline_s, satisfied=lambda left: not left, retry=Unreachable)
+    except SimError as error:
+        return f"{error.what} {error.evidence}"
+
+
+def await_services(stack: DocumentedStack) -> None:
+    """After a fault of their servers they reconnect, and the gateway has to ask them again."""
+    services = [server.name for server in stack.plan.servers if server.kind in CLIENTS]
+    if services:
+        with ThreadPoolExecutor(_THREADS) as pool:
+            list(pool.map(stack.wait_ready, services))
+        stack.close_circuits()
+
+
+def heal(stack: LiveStack) -> None:
     """Needed after a test process was killed, which leaves its faults active, and after the engine's restart."""
     if isinstance(stack, DocumentedStack):
         if has_stopped_parts(stack):

@@ -1,10 +1,12 @@
-"""Reads what the servers logged during one test, for the report of its failure."""
+"""Reads what the servers logged during one test, for the test itself and for the report of its failure."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from sim.errors import Unreachable
+from sim.stacks.log_streams import merge_logs, now_s
 from sim.support.redaction import GATE
 
 if TYPE_CHECKING:
@@ -12,6 +14,14 @@ if TYPE_CHECKING:
 
 MOST_LINES = 30
 _LINE_CHARACTERS = 400
+_CLOCK_SKEW_S = 60.0
+"""The engine stamps the lines, and its clock may be ahead of this machine's."""
+
+
+def merged_log(stack: LiveStack, servers: Sequence[str], since_s: float | None) -> str:
+    """The lines of these servers in the order of time, also from before a restart."""
+    lines = merge_logs(stack.engine, servers, since_s=since_s, until_s=now_s() + _CLOCK_SKEW_S, tail=None)
+    return GATE.redact("".join(f"{line.text}\n" for line in lines))
 
 
 def logs_since(stack: LiveStack, since_s: float) -> dict[str, str]:

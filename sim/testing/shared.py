@@ -101,6 +101,7 @@ def folder_for(request: KeeperRequest) -> Path:
     topology = Path(request.topology).read_bytes() if request.topology else b""
     key = json.dumps([_HERE, sorted(request.services), request.broker_cluster, hashlib.sha256(topology).hexdigest()])
     key += json.dumps(request.manifests) if request.manifests else ""
+    key += "with its services" if request.runs_services else ""
     return state_root().parent / "tests" / hashlib.sha256(key.encode()).hexdigest()[:16]
 
 

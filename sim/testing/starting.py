@@ -9,7 +9,7 @@ from pathlib import Path
 
 from sim.documented.backends.preparing import StackOptions, check_names, prepare
 from sim.engine.connection import connect
-from sim.stacks.saved import cluster_state
+from sim.stacks.saved import cluster_state, state
 from sim.support.wording import Say
 from sim.testing.platform import Platform
 from sim.topology.load import read_topology_file
@@ -30,7 +30,7 @@ def started(
     wanted = StackOptions(
         path,
         only=tuple(only),
-        enforce_policies=not part,  # the tested program is outside the pod network, where no policy applies to it
+        enforce_policies=services or not part,  # else the tested program is outside the pod network
         backing=part and not services,
         one_broker_node=part and not broker_cluster,
     )
@@ -57,4 +57,8 @@ def open_platform(stack_id: str) -> Platform:
         return ManifestPlatform(stack_id)
     from sim.documented.containers.stack import open_stack  # noqa: PLC0415 - a wrong name needs no driver
 
+    if state.borrowed_folder(stack_id).exists():
+        from sim.testing.borrowed import BorrowedPlatform  # noqa: PLC0415 - slow to load
+
+        return BorrowedPlatform(open_stack(connect(), stack_id))
     return Platform(open_stack(connect(), stack_id))

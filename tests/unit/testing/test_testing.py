@@ -89,6 +89,14 @@ def test_request_combines_the_services_and_options_of_all_marks() -> None:
     )
 
 
+def test_tests_with_their_services_get_a_stack_of_their_own() -> None:
+    marks = [pytest.mark.sim("orders").mark, pytest.mark.sim("products", services=True).mark]
+    assert request_for(marks, None, "0s") == KeeperRequest(("orders",))
+    assert request_for(marks, None, "0s", with_services=True) == KeeperRequest(("products",), runs_services=True)
+    with pytest.raises(BadInput, match="neither True nor False"):
+        names_of(pytest.mark.sim("orders", services=["orders"]).mark, None)
+
+
 def test_lock_is_shared_or_exclusive_and_void_once_its_file_is_removed(tmp_path: Path) -> None:
     path = tmp_path / "users"
     first, second = try_lock(path, shared=True), try_lock(path, shared=True)
