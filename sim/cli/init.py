@@ -12,6 +12,7 @@ from pathlib import Path
 import click
 from click.core import ParameterSource
 
+from sim import scenarios
 from sim.cli.docs import manual_folder
 from sim.cli.output_file import write_output
 from sim.cli.terminal.spinner import say, spinner
@@ -29,9 +30,9 @@ from sim.topology.load import parse_topology
 
 _STANDARD_OUTPUT = Path("-")
 _LISTED = 5
-_EXAMPLES = {"shop": "sim verify --build", "laravel": "sim up"}
+_EXAMPLES = {"shop": "sim verify --build", "laravel": "sim up", "scenarios": "pytest"}
 """Each with the command to try first."""
-_NOT_COPIED = frozenset({"reports", "__pycache__"})
+_NOT_COPIED = frozenset({"reports", "__pycache__", ".pytest_cache"})
 
 
 @click.command()
@@ -104,7 +105,8 @@ def _copy_example(name: str) -> None:
         line.get_parameter_source(option) is ParameterSource.COMMANDLINE for option in line.params.keys() - {"example"}
     ):
         raise BadInput("--example takes no PATH and no other option.", next_step=f"sim init --example {name}")
-    source = manual_folder() / "docs" / "examples" / name
+    is_of_scenarios = name == "scenarios"
+    source = Path(scenarios.__path__[0], "examples") if is_of_scenarios else manual_folder() / "docs/examples" / name
     copy = Path(name)
     files = [file.relative_to(source) for file in source.rglob("*") if file.is_file()]
     try:

@@ -139,5 +139,7 @@ def test_the_example_is_installed(origin: str, request: pytest.FixtureRequest, t
     installed, shop = request.getfixturevalue(origin), tmp_path / "shop"
     _run(installed, "sim", "init", "--example", "shop", home=tmp_path)
     assert (shop / "app" / "Dockerfile").is_file()
+    _run(installed, "sim", "init", "--example", "scenarios", home=tmp_path)
+    assert {"test_failover.py", "pytest.ini", "sim.toml"} <= {file.name for file in (tmp_path / "scenarios").iterdir()}
     report = json.loads(_run(installed, "sim", "verify", "--only", "1", "--no-server", "--json", home=shop))
     assert {each["key"] for each in report["causes"]} == {"data-not-persistent/mysql", "cache-outgrows-limit"}
