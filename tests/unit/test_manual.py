@@ -60,7 +60,7 @@ def test_the_manual_has_at_most_24000_words_outside_the_reference() -> None:
 
 
 def test_the_hand_written_reference_has_at_most_28000_words() -> None:
-    generated = {"audit-rules", "commands", "sim-accepted", "sim-toml", "topology-fields"}
+    generated = {"audit-rules", "commands", "python-api", "sim-accepted", "sim-toml", "topology-fields"}
     reference = [page for page in (_ROOT / "docs/reference").glob("*.md") if page.stem not in generated]
     assert sum(len(page.read_text(encoding="utf-8").split()) for page in reference) <= 28_000
 

@@ -19,7 +19,8 @@ from sim.cli.app import cli
 from sim.cli.docs import pages
 from sim.scenario import Evidence, ScenarioContext
 from sim.scenarios import SCENARIOS
-from sim.testing.platform import Platform, platform
+from sim.testing.faults import Faults
+from sim.testing.platform import Platform, Service, platform
 from sim.verify.checks.rules import rules_by_name
 from sim.verify.drills.table import DRILLS
 
@@ -187,6 +188,10 @@ def members(manual: Manual) -> Found:
         for owner, kind in owners.items():
             for name in re.findall(rf"\b{re.escape(owner)}\.(\w+)", manual.get(path, "")):
                 yield f"{owner}.{name}", name in _members(kind)
+    for fixture, kind in {"sim_platform": Platform, "sim_service": Service, "sim_faults": Faults}.items():
+        for page in _pages(manual):
+            for name in re.findall(rf"\b{fixture}\.(\w+)", page):
+                yield f"{fixture}.{name}", name in _members(kind)
     tables = {
         "`context.servers.`": _members(servers),
         "argument of `sim.platform`": inspect.signature(platform).parameters,
