@@ -15,7 +15,7 @@ import pytest
 from sim.stacks.saved import state
 from tests.docker.kept import SIM
 
-pytestmark = pytest.mark.gate
+pytestmark = [pytest.mark.gate, pytest.mark.alone]  # the example of throughput measures the machine as well
 
 _FAILURES = {
     "test_its_pod_reaches_only_its_own_database": "assert 'open' == 'blocked'",
