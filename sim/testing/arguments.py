@@ -9,15 +9,14 @@ from collections.abc import Sequence
 
 from sim.errors import BadInput
 
+__tracebackhide__ = True  # pytest then ends a traceback at the test's own line
 _WRITES_USAGE = 'writes("mysql") for sim\'s own ledger, or writes(write=…, read=…) with two functions of yours'
 
 
 def require_names(**names: object) -> None:
     for argument, name in names.items():
         if not isinstance(name, str):
-            raise BadInput(
-                f"{argument} is a name, not of the type {type(name).__name__}.", next_step='such as "orders"'
-            )
+            raise BadInput(f"{argument} is of the type {type(name).__name__}, not a str.")
 
 
 def require_positive(**numbers: object) -> None:

@@ -25,6 +25,7 @@ from sim.load.writing import ClosingWriter, Entries, writing
 from sim.support.waiting import poll
 from sim.testing.answers import WriteCounts
 
+__tracebackhide__ = True  # pytest then ends a traceback at the test's own line
 _STEADY_WRITES = 5
 """So many are acknowledged before the block, to learn how long one takes, and again after it."""
 _FIRST_WRITES_TIMEOUT_S = 15.0

@@ -18,6 +18,7 @@ from typing import Any
 from sim.errors import RigError
 from sim.testing import before_tests, messages
 
+__tracebackhide__ = True  # pytest then ends a traceback at the test's own line
 _PACKAGE_PARENT = __file__.rsplit("/", 3)[0]
 _READ_BYTES = 1 << 16
 _EVIDENCE_BYTES = 600

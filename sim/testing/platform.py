@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from sim.testing.ledgers import ServerLedger
     from sim.topology.plan.model import Plan, ServerKind, ServerSpec
 
+__tracebackhide__ = True  # pytest then ends a traceback at the test's own line
 NO_RESTART = (
     "A reset with a restart needs a checkpoint: --sim-stack, or your own manifests (sim_manifests, manifests=)."
 )
@@ -220,13 +221,16 @@ class Platform:
         arguments.require_positive(timeout_s=timeout_s)
         return self._run(pod, arguments.command_words(command), timeout_s)
 
-    def logs(self, name: str, *, since_start: bool = False) -> str:
+    def logs(self, name: str, *, until: str = "", timeout_s: float = 10.0, since_start: bool = False) -> str:
         """What all pods of ``name`` have logged during this test, across restarts; with ``since_start``, also before.
 
-        The stack's secrets read ``[redacted]``, so look for that word to find one that was logged.
+        A line may be written a moment after its request was answered. So this waits up to ``timeout_s`` for the text
+        ``until``, and returns the log either way. The stack's secrets read ``[redacted]``: to find one that was
+        logged, look for that word.
         """
-        arguments.require_names(name=name)
-        return self._logs_of_test(name, since_start)
+        arguments.require_names(name=name, until=until)
+        arguments.require_positive(timeout_s=timeout_s)
+        return self._logs_of_test(name, since_start, until, timeout_s)
 
     @contextmanager
     def writes(
@@ -283,10 +287,11 @@ class Platform:
 
         return run_command(self._stack, self._pod(pod), words, timeout_s)
 
-    def _logs_of_test(self, name: str, since_start: bool) -> str:  # noqa: ARG002 - only an agent knows of tests
-        return self._logs(name, None)
+    def _logs_of_test(self, name: str, since_start: bool, until: str, timeout_s: float) -> str:  # noqa: ARG002
+        """Only an agent knows when a test has begun."""
+        return self._logs(name, None, until, timeout_s)
 
-    def _logs(self, name: str, since_s: float | None) -> str:
+    def _logs(self, name: str, since_s: float | None, until: str, timeout_s: float) -> str:
         from sim.testing.server_logs import merged_log
         from sim.topology.plan.resolver import pods_called
 
@@ -294,7 +299,7 @@ class Platform:
             pods = pods_called([name], self._stack.plan_with_jobs)
         except BadInput as error:
             raise self._absent(name) or error from None
-        return merged_log(self._stack, [pod.name for pod in pods], since_s)
+        return merged_log(self._stack, [pod.name for pod in pods], since_s, until, timeout_s)
 
     def _pod(self, name: str) -> ServerSpec:
         from sim.topology.plan.resolver import server_called
@@ -408,8 +413,8 @@ class LinkedPlatform(Platform):
     def _run(self, pod: str, words: Sequence[str], timeout_s: float) -> CommandResult:
         return CommandResult(*self._link.call("run", self._name, pod, words, timeout_s))
 
-    def _logs_of_test(self, name: str, since_start: bool) -> str:
-        return str(self._link.call("logs", self._name, name, bool(since_start)))
+    def _logs_of_test(self, name: str, since_start: bool, until: str, timeout_s: float) -> str:
+        return str(self._link.call("logs", self._name, name, bool(since_start), until, timeout_s))
 
     def _look_up(self, operation: str, name: str) -> Any:
         """The last answer serves where no agent runs: in a forked child, and after the ``with`` block.

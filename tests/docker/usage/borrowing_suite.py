@@ -110,7 +110,11 @@ def data(sim_platform) -> Data:
     return found
 
 
-def test_rows(data: Data) -> None:
+def test_rows(data: Data, sim_platform) -> None:
+    assert "Ready to accept connections" not in sim_platform.logs("redis")
+    assert "Ready to accept connections" in sim_platform.logs("redis", since_start=True)
+    data.cache().save()
+    assert "DB saved on disk" in sim_platform.logs("redis", until="DB saved on disk")
     data.damage()
 
 
