@@ -8,12 +8,14 @@ from pathlib import Path
 import click
 
 from sim.cli.terminal.spinner import say, spinner
-from sim.errors import EXIT_PASS, BadInput, RigError
+from sim.errors import BadInput, RigError
 from sim.stacks.inventory import meant_manifests, resolve_stack_id
 from sim.stacks.saved import checkpoints, cluster_state, freshness, state
 from sim.support.locks import lock, try_lock
 from sim.support.wrapping import wrapped
 
+RETURNED = "sim.returned"
+"""The key in the command's ``meta`` for the stack whose data it has given back."""
 _NEED_NO_DATA = frozenset({"down", "ls"})
 
 
@@ -45,9 +47,7 @@ def _finish_return(stack_id: str) -> None:
         return
     for note in (f"A test run was killed. Stack {stack_id} has its data from before the tests again.", *notes):
         say(wrapped(note, "note: ", "  "))
-    if context.command.name == "reset":  # as on a stack of manifests, where that is how one gets the data back
-        say("For its initial state, run sim reset again.")
-        context.exit(EXIT_PASS)
+    context.meta[RETURNED] = stack_id
 
 
 def _await_lock(file: Path, stack_id: str, *, shared: bool) -> None:

@@ -68,6 +68,7 @@ def reset(context: click.Context, *, stack: str | None, yes: bool, as_json: bool
         from sim.stacks.saved.checkpoints import take_notes  # noqa: PLC0415
         from sim.testing.any_stack import meant_stack, open_meant  # noqa: PLC0415
 
+    _end_after_a_return(context, as_json=as_json)
     require_only_candidate("sim reset", meant_stack(stack), is_named=bool(stack))
     require_own_stack("sim reset", meant_stack(stack), is_named=bool(stack), yes=yes)
     if own := meant_manifests(stack):
@@ -97,6 +98,17 @@ def reset(context: click.Context, *, stack: str | None, yes: bool, as_json: bool
     context.exit(EXIT_UNKNOWN if done.problem else EXIT_PASS)
 
 
+def _end_after_a_return(context: click.Context, *, as_json: bool) -> None:
+    """Whoever resets after a killed test run wants the data from before it, as on a stack of manifests."""
+    from sim.cli.stack.borrowed import RETURNED  # noqa: PLC0415
+
+    if stack_id := context.meta.get(RETURNED):
+        say("For its initial state, run sim reset again.")
+        if as_json:
+            click.echo(json.dumps(_document(stack_id, None), indent=2))
+        context.exit(EXIT_PASS)
+
+
 def _finish_interrupted_save(stack_id: str, *, as_json: bool) -> None:
     """Exits if there was one. Whoever resets next wants the stack back, and has not meant to give up its data."""
     from sim.cli.manifests.status import print_workloads  # noqa: PLC0415
@@ -114,7 +126,9 @@ def _finish_interrupted_save(stack_id: str, *, as_json: bool) -> None:
     click.get_current_context().exit(print_workloads(stack, as_json=as_json))
 
 
-def _document(stack: str, done: Reset) -> dict[str, Any]:
+def _document(stack: str, done: Reset | None) -> dict[str, Any]:
+    if done is None:
+        return {"stack": stack, "fresh": False, "took_s": 0.0, "canaries": 0, "unseen": [], "unknown": [], "parts": []}
     return {
         "stack": stack,
         # Null: nothing is known to be left, but some of the original state was never recorded.

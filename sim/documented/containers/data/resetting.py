@@ -217,4 +217,5 @@ class Resetter:
         """Services whose circuit breaker is open. A real gateway may have none, or not report them."""
         health = self.servers.service(pod).health("ready").document()
         circuits = health.get("circuits", {}) if isinstance(health, dict) else {}
-        return [service for service, state in circuits.items() if state != "closed"]
+        running = {server.facts["service"] for server in self.plan.of_kind("service")}  # no other would ever answer
+        return [service for service, state in circuits.items() if state != "closed" and service in running]
