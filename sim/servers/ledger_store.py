@@ -17,6 +17,7 @@ from sim.servers.discovered.login import Login
 from sim.servers.discovered.persistence import UNEXPECTED, Persistence, RunningPod
 from sim.servers.discovered.tuning import SettingValues
 from sim.servers.discovered.usage_access import UsageAccess
+from sim.servers.endpoint import Exec
 from sim.servers.protocols.messaging_protocol import OperationResult
 
 
@@ -101,6 +102,8 @@ class LedgerAccess:
 
     Without it, a server in the user's cluster gets neither drills nor test writes unless it is disposable.
     """
+    flush_definitions: Callable[[Sequence[str], Exec], None] | None = None
+    """For a server on which a kill right after a ledger's creation can lose the ledger itself. It takes its pods."""
     usage: UsageAccess | None = None
     """Asks what the applications do with it."""
     demote_sessions: Callable[[Login], AbstractContextManager[None]] | None = None

@@ -18,7 +18,7 @@ from sim.checks.ledger import balance, outcomes_by_id
 from sim.checks.operations import WRITE
 from sim.checks.recovery import recovery
 from sim.clock import SystemClock
-from sim.errors import BadInput, RigError
+from sim.errors import BadInput, RigError, SimError
 from sim.history import History, Observation, Outcome, only
 from sim.load.pacing import Progress
 from sim.load.writing import ClosingWriter, Entries, writing
@@ -50,6 +50,7 @@ class Destination(Protocol):
         """What the test's own function has raised last, whose traceback helps its author."""
         ...
 
+    def prepare(self) -> None: ...
     def writer(self) -> ClosingWriter: ...
     def stored_ids(self) -> Iterable[str]:
         """Each id as often as it is stored. Raises BadInput where trying again is of no use."""
@@ -92,6 +93,7 @@ class Counting:
     def start(self) -> None:
         """Returns when writes are being acknowledged. Raises RigError otherwise: no loss could be seen."""
         name = self._destination.name
+        self._destination.prepare()
         entries = Entries(WRITE, name, f"sim-{secrets.token_hex(4)}", self._pace.rate_per_s)
         self._progress = self._writing.enter_context(writing(self._recorder, entries, self._destination.writer))
         patience_s = min(self._pace.timeout_s, _FIRST_WRITES_TIMEOUT_S)
@@ -182,7 +184,9 @@ class Counting:
                     raise RigError(
                         f"The writes to {self._destination.name} could not be read back within"
                         f" {self._pace.timeout_s:g} s, so nothing is known of their loss.",
-                        evidence=str(error) if error is not self._destination.last_error else type(error).__name__,
+                        evidence=f"{error.what} {error.evidence}"
+                        if isinstance(error, SimError)
+                        else type(error).__name__,
                         next_step="heal the fault inside the block, and let each read open a new connection",
                     ) from error
             self._clock.sleep_s(_READ_INTERVAL_S)

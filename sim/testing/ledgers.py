@@ -26,7 +26,16 @@ _NAME_LETTERS = 8
 class ServerLedger:
     name: str
     writer: Callable[[], LedgerStore]
+    flush_definitions: Callable[[], None] | None
     last_error: None = None
+
+    def prepare(self) -> None:
+        """Creates the ledger for good. Otherwise a fault would show that it was new, and nothing of the platform."""
+        if self.flush_definitions:
+            with closing(self.writer()) as store:
+                store.write("first")
+            with suppress(SimError):  # it also raises when it has flushed all nodes but one that is down
+                self.flush_definitions()
 
     def stored_ids(self) -> Sequence[str]:
         """An entry that is only partly there is lost."""
@@ -57,7 +66,18 @@ def ledger_on(stack: LiveStack, server: ServerSpec) -> ServerLedger:
         store, login = STORES[server.kind], login_to(cast("DocumentedStack", stack), server)
     assert store.ledger is not None  # noqa: S101 - as above
     name = "".join(secrets.choice(string.ascii_lowercase) for _ in range(_NAME_LETTERS))
-    return ServerLedger(server.app, partial(store.ledger.access.open, login, name))
+    access = store.ledger.access
+    flush = access.flush_definitions and partial(
+        access.flush_definitions, _running(stack, server), stack.engine.execute
+    )
+    return ServerLedger(server.app, partial(access.open, login, name), flush)
+
+
+def _running(stack: LiveStack, server: ServerSpec) -> list[str]:
+    """The pods of its application that run, or else just itself."""
+    states = stack.engine.states()
+    pods = [each.name for each in stack.plan.servers if each.app == server.app and states[each.name] == "running"]
+    return pods or [server.name]
 
 
 def _has_ledger(stack: LiveStack, server: ServerSpec) -> bool:

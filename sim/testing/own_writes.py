@@ -22,6 +22,9 @@ class OwnWrites:
         self.name = f"{getattr(write, '__name__', 'write')}()"
         self.last_error: Exception | None = None
 
+    def prepare(self) -> None:
+        """The test has made its own tables and queues."""
+
     def writer(self) -> Self:
         return self
 

@@ -8,6 +8,7 @@ from sim.servers.discovered.container import text_of
 from sim.servers.discovered.login import Login
 from sim.servers.discovered.persistence import Persistence, RunningPod
 from sim.servers.ledger_store import LedgerAccess, LedgerStore
+from sim.servers.rabbitmq.administration.flushing import flush_metadata
 from sim.servers.rabbitmq.discovered.persistence import read_persistence
 from sim.servers.rabbitmq.discovered.usage import USAGE, get_from_api
 from sim.servers.rabbitmq.ledger_store import QueueLedgerStore
@@ -40,5 +41,6 @@ LEDGER = LedgerAccess(
     shows_damage=lambda refusal: refusal.code not in _ABOUT_THE_SESSION,
     log_in=lambda login: _dial(login).close(),
     persistence=_persistence,
+    flush_definitions=flush_metadata,
     usage=USAGE,
 )

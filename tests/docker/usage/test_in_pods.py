@@ -120,9 +120,11 @@ def test_an_application_has_a_url(started: Stack) -> None:
 
 
 def test_sims_ledger_sees_the_downtime_of_each_server(started: Stack) -> None:
+    """RabbitMQ loses a queue that was declared just before a kill, so sim has to flush its own first."""
     for server in started.ledgers:
         with started.platform.writes(server) as writes:
-            started.platform.faults.stop(server).heal()
+            # Redis may lose its last second in a kill.
+            started.platform.faults.inject("stop" if server == "redis" else "kill", server).heal()
         assert (writes.lost, writes.repeated) == (0, 0), server
         assert writes.acknowledged >= 10
         assert 0 < writes.downtime_s < 120, server
