@@ -7,8 +7,7 @@ from contextlib import ExitStack, contextmanager, suppress
 
 from sim.documented.containers.data import checkpoints, lending
 from sim.documented.containers.data.configured import ConfiguredServer
-from sim.documented.containers.data.snapshot import CLIENTS
-from sim.documented.containers.stack import DocumentedStack, heal_orphaned_faults, open_stack
+from sim.documented.containers.stack import CLIENTS, DocumentedStack, heal_orphaned_faults, open_stack
 from sim.engine.connection import connect
 from sim.errors import BadInput, RigError, SimError
 from sim.report.printable import one_line

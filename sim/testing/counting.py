@@ -149,7 +149,7 @@ class Counting:
         try:
             self._writing.close()
         except RigError as error:
-            error.next_step = "heal the fault inside the block, or give the client a time-out"
+            error.next_step = "heal the fault inside the block, or give the client a timeout"
             raise
 
     def _last_failure(self) -> str:

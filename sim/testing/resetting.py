@@ -12,10 +12,9 @@ from contextlib import nullcontext
 from functools import partial
 
 from sim.documented.containers.data.configured import ConfiguredServer
-from sim.documented.containers.data.snapshot import CLIENTS
 from sim.documented.containers.lifecycle import record_baseline
 from sim.documented.containers.resuming import has_stopped_parts, resume
-from sim.documented.containers.stack import DocumentedStack
+from sim.documented.containers.stack import CLIENTS, DocumentedStack
 from sim.documented.containers.startup import NoProgress
 from sim.errors import Refused, RigError, SimError, Unreachable
 from sim.servers.data_parts import Part, RecordedContents

@@ -33,6 +33,9 @@ from sim.topology.plan.model import ServerSpec
 if TYPE_CHECKING:
     import docker
 
+CLIENTS = ("gateway", "service")
+"""The kinds that write to the others."""
+
 
 @dataclass(slots=True)
 class DocumentedStack(LiveStack):

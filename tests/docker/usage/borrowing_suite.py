@@ -21,7 +21,7 @@ pytestmark = pytest.mark.sim("products")
 
 
 class Data:
-    """Reads and writes with the variables of ``sim env``, and so without the plug-in."""
+    """Reads and writes with the variables of ``sim env``, and so without the plugin."""
 
     def __init__(self, stack: str) -> None:
         self._operator = self._variables("--stack", stack)

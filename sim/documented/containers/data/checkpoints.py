@@ -17,7 +17,7 @@ from sim.documented.containers.data.configured import ConfiguredServer, reconcil
 from sim.documented.containers.data.data_directories import replace_data_directory
 from sim.documented.containers.data.logins import STORE_KINDS, login_to
 from sim.documented.containers.resuming import resume
-from sim.documented.containers.stack import DocumentedStack
+from sim.documented.containers.stack import CLIENTS, DocumentedStack
 from sim.documented.containers.startup import NoProgress
 from sim.documented.servers.kinds import KINDS, components, kinds_in
 from sim.documented.servers.live import live_of
@@ -162,7 +162,7 @@ def put_files_back(stack: DocumentedStack, name: str, only: Collection[str] | No
     with opened(snapshot_of(stack.id, name)) as file, ThreadPoolExecutor(_AT_ONCE) as pool:
         saved = Snapshot(file)
         stores = [saved.state.stack.plan.server(each) for each in saved.servers if only is None or each in only]
-        services = [each for each in stack.plan.servers if only is None and each.kind in snapshot.CLIENTS]
+        services = [each for each in stack.plan.servers if only is None and each.kind in CLIENTS]
         list(pool.map(lambda server: _stop(stack, server, keeps_its_files=True), services))
         list(pool.map(lambda server: _stop(stack, server, keeps_its_files=False), stores))
         list(pool.map(lambda server: replace_data_directory(client, stack.id, server, saved.data(server.name)), stores))

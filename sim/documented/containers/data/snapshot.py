@@ -25,7 +25,7 @@ from requests.exceptions import RequestException
 
 from sim.documented.containers.lifecycle import StackSpec
 from sim.documented.containers.pod.pod_containers import PodContainers
-from sim.documented.containers.stack import DocumentedStack, pod_settings
+from sim.documented.containers.stack import CLIENTS, DocumentedStack, pod_settings
 from sim.documented.servers.kinds import KINDS
 from sim.documented.servers.live import live_of
 from sim.documented.servers.mysql.backup.dumping import CLONE_FILE
@@ -46,8 +46,6 @@ if TYPE_CHECKING:
 _AT_ONCE = 4
 _PLAN = TypeAdapter(Plan)
 _WITH_BINARY_LOGS = ("mysql", "mysql-cluster")
-CLIENTS = ("gateway", "service")
-"""The kinds that write to the others."""
 
 
 def save(stack: DocumentedStack, target: Path) -> float:
