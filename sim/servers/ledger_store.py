@@ -6,10 +6,10 @@ that gets no answer raises nothing: during a fault that is a result.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
 from sim.errors import Refused
 from sim.servers.discovered.clustering import Monitor, MonitorState
@@ -17,6 +17,7 @@ from sim.servers.discovered.login import Login
 from sim.servers.discovered.persistence import UNEXPECTED, Persistence, RunningPod
 from sim.servers.discovered.tuning import SettingValues
 from sim.servers.discovered.usage_access import UsageAccess
+from sim.servers.endpoint import Exec
 from sim.servers.protocols.messaging_protocol import OperationResult
 
 
@@ -45,6 +46,15 @@ class LedgerStore(EntryWriter, Protocol):
         ...
 
     def close(self) -> None: ...
+
+
+@runtime_checkable
+class LogOfEntries(Protocol):
+    """A ledger in a queue or a topic. Its entries have no key, so it can hold one twice."""
+
+    def entries(self) -> Sequence[str]:
+        """Each complete entry, as often as it is stored. Raises Unreachable or Refused."""
+        ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,6 +102,8 @@ class LedgerAccess:
 
     Without it, a server in the user's cluster gets neither drills nor test writes unless it is disposable.
     """
+    flush_definitions: Callable[[Sequence[str], Exec], None] | None = None
+    """For a server on which a kill right after a ledger's creation can lose the ledger itself. It takes its pods."""
     usage: UsageAccess | None = None
     """Asks what the applications do with it."""
     demote_sessions: Callable[[Login], AbstractContextManager[None]] | None = None
