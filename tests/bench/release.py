@@ -19,7 +19,7 @@ from tests.bench.measuring import Figure, keep
 
 RELEASED = "f96bcfd5"
 TARGETS = {
-    "main-job": 1.15,
+    "main-job": 0.75,
     "full": 1.0,
     "shop": 0.5,
     "faulty-shop": 0.5,
