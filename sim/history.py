@@ -28,6 +28,8 @@ A scenario's second or third attempt begins with it. In ``sim verify`` each atte
 """
 TIME_DECIMALS = 6
 """A history file has its times to the microsecond."""
+NOT_WRITTEN = {"written": False}
+"""The metadata of a typed record's field that its observation's ``detail`` leaves out."""
 _FLUSH_EVERY_S = 0.25
 
 

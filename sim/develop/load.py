@@ -17,13 +17,13 @@ from sim.history import Outcome
 from sim.load.direct import DirectLoad
 from sim.load.open_loop import Segment
 from sim.load.samples import LoadReport
+from sim.load.stages import MAX_IN_FLIGHT
 from sim.support.settings.project import Project
 from sim.verify.events.journeys import JourneyTried
 from sim.verify.observers.http.http_requests import ask_services, outcome_of_answer
 from sim.verify.observers.http.request_paths import host_in_cluster, routes_of
 from sim.verify.observers.journeys.observer import tried_journeys
 from sim.verify.observers.load.flows import Balancer, Flow, JourneyFlow, path_flows
-from sim.verify.observers.load.stages import MAX_IN_FLIGHT
 from sim.verify.options import LiveOptions
 
 _MAX_WRITES = 90_000

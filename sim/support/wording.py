@@ -20,6 +20,11 @@ def plural(noun: str) -> str:
     return f"{noun}s"
 
 
+def mebibytes(size_bytes: float) -> str:
+    """As a manifest has it: ``512Mi``."""
+    return f"{size_bytes / 2**20:.0f}Mi"
+
+
 def listed(names: Iterable[str]) -> str:
     """The first four distinct names in alphabetical order: ``a, b, c, d and 9 more``."""
     distinct = sorted(set(names))

@@ -2,20 +2,9 @@
 
 from __future__ import annotations
 
-from sim.checks.attempts import released_cpu_share
+from sim.checks.timed import Timed, shortage_in
 from sim.result import Details
-from sim.support.contention import Contention, Period
-from sim.verify.events.common import NotReady, Timed
-
-
-def shortage_in(measurement: Timed, delay_s: float = 0.0) -> str:
-    """What kept the run waiting during the measurement; empty if nothing outside it did, or not for ``delay_s``."""
-    if measurement.lost_s is not None and measurement.lost_s < delay_s:
-        return ""
-    if measurement.contention is not None:
-        return str(Contention.from_rows(measurement.contention).shortage())
-    whole_time = Period(0.0, 1.0, cpu=released_cpu_share(measurement.outside_share))
-    return str(Contention((whole_time,)).shortage())
+from sim.verify.events.common import NotReady
 
 
 def undecided_by(measurement: Timed) -> Details:

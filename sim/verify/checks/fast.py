@@ -6,7 +6,10 @@ import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
+from sim.checks.climb.rates import MIN_ANSWERS
+from sim.checks.climb.wording import objective_text
 from sim.checks.recovery import GOOD_WITHIN_S, lasted
+from sim.checks.timed import shortage_in
 from sim.facts import Facts
 from sim.history import Observation, Outcome
 from sim.manifests.discover.containers import at
@@ -17,7 +20,6 @@ from sim.manifests.read.values import mapping
 from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.support.settings.objectives import Objective
-from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.outcome import FOR_A_STAND_IN, not_checked
 from sim.verify.checks.subjects import Subjects
 from sim.verify.events.application_load import Climb
@@ -48,7 +50,6 @@ SLOW_SERVICE = Rule(
 )
 _DEFAULT_THRESHOLD = Objective(GOOD_WITHIN_S * 1000)
 """Without an objective, what misses this fails. What meets it has not passed: it is a measurement."""
-MIN_ANSWERS = 100
 _SATURATED_CPU_SHARE = 0.7
 _WITHOUT_MORE_PODS = "Resolve the quoted errors, if any. For latency, raise resources.limits.cpu."
 _NO_OBJECTIVE = "For a verdict, set an objective in sim.toml: objectives = {%s = {p99_ms = 100, rate_per_s = 50}}."
@@ -187,10 +188,6 @@ class _Measurement:
             why = f"sim's load generator used {load.cpu_share:.0%} of a core, and may itself have been too slow"
             return self.rule.unknown(self.subject, message, *evidence, why, **details | {"origin": Origin.SIM})
         return self.rule.failed(self.subject, message, *evidence, **details)
-
-
-def objective_text(objective: Objective) -> str:
-    return f"99 % within {lasted(objective.p99_ms)}, at most {objective.error_share * 100:g} % failed"
 
 
 def _earlier_attempts(load: LoadFigures, noun: str) -> list[str]:

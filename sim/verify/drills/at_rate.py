@@ -7,18 +7,19 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 
+from sim.checks.climb.rates import MIN_ANSWERS
+from sim.checks.climb.stage import Stage
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.not_checked import NotChecked
 from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
-from sim.verify.checks.fast import MIN_ANSWERS
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.drills.drill import Attempt, Drill, DrillTarget
 from sim.verify.drills.plan import plan
 from sim.verify.drills.runner import take_survey
-from sim.verify.events.application_load import DrillAtRate, Pods, Stage
+from sim.verify.events.application_load import DrillAtRate, Pods
 from sim.verify.observers.load.aftermath import await_recovery, restarts_since
 from sim.verify.observers.load.flows import Flow
 from sim.verify.observers.load.stages import StageRunner

@@ -5,63 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
+from sim.checks.climb.stage import Stage
+from sim.checks.timed import Timed
 from sim.not_checked import NotChecked
 from sim.support.settings.objectives import Objective
 from sim.verify.events import operations as ops
-from sim.verify.events.common import Timed
 from sim.verify.events.event import Event, Record
-
-
-@dataclass(frozen=True, kw_only=True)
-class ContainerUse(Record):
-    """One container during one stage. A limit of 0 is none; memory and connections are the most that was seen."""
-
-    workload: str
-    container: str
-    cores: float = 0.0
-    limit_cores: float = 0.0
-    throttled_share: float = 0.0
-    memory_bytes: int = 0
-    limit_bytes: int = 0
-    connections: int = 0
-    max_connections: int = 0
-    oom_kills: int = 0
-    has_ended: bool = False
-
-
-@dataclass(frozen=True, kw_only=True)
-class Stage(Timed):
-    """Some seconds of a flow at one rate. Times count from when a request was due."""
-
-    rate_per_s: float
-    duration_s: float
-    acknowledged: int
-    failed: int = 0
-    turned_away: int = 0
-    """Those of the failed that got a status from 300 to 499."""
-    carried_per_s: float
-    """Until the last was answered, and had arrived."""
-    usual_median_s: float
-    """The lowest of any second of this flow so far."""
-    last_median_s: float
-    """That of its last second."""
-    p99_s: float
-    queue_delay_s: float = 0.0
-    """How much longer than usual the last writes took to arrive."""
-    message: str = ""
-    """The most frequent error."""
-    log: str = ""
-    """A line which says that a server has no connection left."""
-    machine_share: float = 0.0
-    generator_cores: float = 0.0
-    containers: tuple[ContainerUse, ...] = ()
-    is_for_objective: bool = False
-    calm_p99_s: float = 0.0
-    """Without the seconds in which all cores were busy, and those just after."""
-    saturated_s: int = 0
-    """For how long in a row all cores were busy."""
-    calm_failed: int = 0
-    """Those of the failed that were due outside those seconds, and not just before or after them."""
+from sim.verify.events.symptoms import OOM_KILLED
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -71,6 +21,10 @@ class ContainerRestart(Record):
     reason: str
     """``OOMKilled``, the field of a probe, or the exit code in words."""
     log: str = ""
+
+    @property
+    def was_oom_killed(self) -> bool:
+        return self.reason == OOM_KILLED
 
     @property
     def is_by_a_probe(self) -> bool:

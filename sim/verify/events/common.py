@@ -5,8 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from http import HTTPStatus
 
+from sim.checks.timed import Timed
 from sim.history import Outcome
-from sim.verify.events.event import NOT_WRITTEN, Event, Record, inline_for
+from sim.verify.events.event import Event, Record, inline_for
 
 TURNED_AWAY = frozenset({HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.TOO_MANY_REQUESTS})
 """A program may decide at any time that sim asks too often."""
@@ -14,18 +15,6 @@ RATE_LIMITS = frozenset({HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAI
 """What a limit answers; that of nginx is the second."""
 DEADLOCK = "Deadlock"
 """The ``reason`` of a server that has said that it waited in vain for its peers."""
-
-
-@dataclass(frozen=True, kw_only=True)
-class Timed(Record):
-    """A measurement that other work on the machine may have delayed."""
-
-    contention: tuple[tuple[float, ...], ...] | None = None
-    """The rows of a ``Contention``."""
-    lost_s: float | None = None
-    """The longest delay that it explains. Releases up to 0.5 did not record it, and excused any."""
-    outside_share: float | None = field(default=None, metadata=NOT_WRITTEN)
-    """What release 0.4 recorded instead: the share of the cores that others used."""
 
 
 @dataclass(frozen=True, kw_only=True)

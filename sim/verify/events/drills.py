@@ -9,11 +9,12 @@ from typing import Any
 
 from sim.checks import operations as ledger_ops
 from sim.checks.outages import HEAL, INJECT
+from sim.checks.timed import Timed
 from sim.history import ATTEMPT_MARK
 from sim.support.redaction import MARK
 from sim.verdict import Fidelity
 from sim.verify.events import operations as ops
-from sim.verify.events.common import Awaited, NotReady, Timed
+from sim.verify.events.common import Awaited, NotReady
 from sim.verify.events.drill_facts import DrillFacts, Reason
 from sim.verify.events.event import Event, inline_if
 

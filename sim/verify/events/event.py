@@ -15,7 +15,7 @@ from typing import Any, ClassVar, NamedTuple, Self
 
 import msgspec
 
-from sim.history import Observation, Outcome
+from sim.history import NOT_WRITTEN, Observation, Outcome
 from sim.verify.events.copies import FIRST_COPY
 
 _IsRecorded = Callable[[Observation], bool]
@@ -26,8 +26,6 @@ DRILL_GROUP = "drill_group"
 COPY = "copy"
 FREE_TEXT = frozenset({"message", "evidence", "log", "transcript"})
 """The fields that quote a server or an event. Names stay as they are, even if a password is called the same."""
-NOT_WRITTEN = {"written": False}
-"""The metadata of a field that :meth:`Event.to_detail` leaves out."""
 
 
 def drill_group_of(observation: Observation) -> int:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from sim.checks.timed import Timed
 from sim.history import Outcome
 from sim.support.settings.objectives import Objective
 from sim.verdict import Fidelity
 from sim.verify.events import operations as ops
-from sim.verify.events.common import Timed
 from sim.verify.events.event import Event, inline_for, inline_if
 
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
+from sim.checks.timed import Timed
 from sim.not_checked import NotChecked
 from sim.verify.events import operations as ops
-from sim.verify.events.common import HttpOutcome, Timed
+from sim.verify.events.common import HttpOutcome
 from sim.verify.events.event import Event
 
 

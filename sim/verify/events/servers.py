@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from sim.checks import operations as ledger_ops
+from sim.checks.timed import Timed
 from sim.servers.discovered.clustering import Queue
 from sim.verify.events import operations as ops
-from sim.verify.events.common import Timed
 from sim.verify.events.event import Event, Record, inline_if
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
+from sim.checks.timed import Timed
 from sim.verify.events import operations as ops
-from sim.verify.events.common import Timed
 from sim.verify.events.event import Event
 
 OOM_KILLED = "OOMKilled"

@@ -5,10 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from enum import StrEnum
 
+from sim.checks.timed import Timed
 from sim.history import Outcome
 from sim.verdict import Fidelity
 from sim.verify.events import operations as ops
-from sim.verify.events.common import HttpOutcome, NotReady, Timed
+from sim.verify.events.common import HttpOutcome, NotReady
 from sim.verify.events.event import Event, Record, inline_for
 
 

@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 
+from sim.checks.timed import shortage_in
 from sim.result import Result
 from sim.support.contention import MOST_ATTEMPTS
-from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.fast import is_too_slow
 from sim.verify.checks.survives.attempts import part_of
 from sim.verify.cluster.deployed import Deployed

@@ -7,18 +7,17 @@ from collections.abc import Mapping, Sequence
 
 from markupsafe import Markup
 
+from sim.report.charts.rate_curve import RateCurve, rate_curve
 from sim.report.charts.svg import ticks
 from sim.result import Result, Step
 from sim.support.wording import counted, some
 from sim.verify.causes.edits import name_of
 from sim.verify.report.charts.connection_matrix import Matrix, connection_matrix
-from sim.verify.report.charts.rate_curve import rate_curve
 from sim.verify.report.charts.strips import draw_strip
 from sim.verify.report.drill_figures import DrillFigure, StripRow, close_up, drill_summary, strip_words
 from sim.verify.report.figures import Figures, failed_subjects
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.blast import Blast, Client
-from sim.verify.report.pictures.climbs import RateCurve
 from sim.verify.report.pictures.journeys import JourneyPath
 from sim.verify.report.pictures.measured import Measured
 from sim.verify.report.pictures.timelines import Strip, Timeline

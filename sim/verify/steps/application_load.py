@@ -32,7 +32,7 @@ from sim.verify.observers.http.http_load import target_of
 from sim.verify.observers.load.aftermath import await_recovery, restarts_since
 from sim.verify.observers.load.batches import Batches
 from sim.verify.observers.load.climb import Climber, climb_of
-from sim.verify.observers.load.containers import Containers, UseMeter
+from sim.verify.observers.load.containers import Containers, use_meter
 from sim.verify.observers.load.flows import Balancer, Flow, JourneyFlow, path_flows
 from sim.verify.observers.load.gauges import Gauges
 from sim.verify.observers.load.stages import StageRunner
@@ -206,7 +206,7 @@ def _send_batches(
     platform = context.once(deployed)
     began_s = recorder.clock.now_s()
     reach = {workload_id for flow in flows for workload_id in flow.reach}
-    meter = UseMeter(platform, containers.of(workload for workload in platform.workloads if workload.id in reach))
+    meter = use_meter(platform, containers.of(workload for workload in platform.workloads if workload.id in reach))
     meter.read()
     batches.warm_up(flows)
     for growth in batches.measure_growth(context.options.load.soak_s):

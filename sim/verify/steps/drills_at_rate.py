@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
+from sim.checks.climb.bottleneck import LimitingResource, bottleneck_of
+from sim.checks.climb.rates import has_killed, held_rate_per_s, meets, overloads, rounded, usual_error_share
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
@@ -15,9 +17,7 @@ from sim.support.object_id import ObjectId
 from sim.support.settings.objectives import Objective
 from sim.support.wording import listed
 from sim.verdict import Status
-from sim.verify.checks.load.bottleneck import LimitingResource, bottleneck_of
 from sim.verify.checks.load.drills_at_rate import is_missed, shortage_behind_miss
-from sim.verify.checks.load.stages import has_killed, held_rate_per_s, meets, overloads, rounded, usual_error_share
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.context import Verification
 from sim.verify.drills.at_rate import LoadedDrill

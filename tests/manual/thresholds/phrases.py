@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from sim.checks.climb import bottleneck, rates
 from sim.engine.on_host import resources
+from sim.load.stages import MAX_IN_FLIGHT
 from sim.support.settings import load_settings
-from sim.verify.checks.load import bottleneck, growth, stages
+from sim.verify.checks.load import growth
 from sim.verify.cluster import wait_timer
 from sim.verify.drills import loads
 from sim.verify.drills.faults import cold_start, cut, early_jobs, hang, holding, memory, power_loss
@@ -13,7 +15,6 @@ from sim.verify.observers import last_look, polling, reconnection, rejected_logi
 from sim.verify.observers.http import http_load, http_requests, route_checks
 from sim.verify.observers.journeys import backlog, settling
 from sim.verify.observers.load import batches, climb
-from sim.verify.observers.load.stages import MAX_IN_FLIGHT
 from sim.verify.observers.servers import failover
 from sim.verify.observers.storage import file_snapshots
 from sim.verify.steps import application_load, cron_jobs, drills_at_rate, fast
@@ -34,7 +35,7 @@ _LOAD_STEPS = (
     f"stages of {climb._STAGE_RANGE_S[0]} to {climb._STAGE_RANGE_S[1]} s",
     f"up to {load_settings.MAX_RATE_PER_S:,} reads or {application_load._MAX_WRITES_PER_S:g} writes a second",
     f"with {MAX_IN_FLIGHT} in flight",
-    f"has held if at most {_percent(stages._MAX_ERROR_SHARE)} fail",
+    f"has held if at most {_percent(rates._MAX_ERROR_SHARE)} fail",
     f"An objective is measured for at least {climb._OBJECTIVE_RANGE_S[0]} s",
     f"A container used {_percent(bottleneck._NEARLY_ALL)} of its limit",
     f"the cores were {_percent(bottleneck._BUSY_MACHINE_SHARE)} busy",

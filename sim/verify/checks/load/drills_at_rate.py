@@ -5,19 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from sim.checks.climb.bottleneck import FAILS_REQUESTS_S
+from sim.checks.climb.rates import MIN_ANSWERS, has_errors, rounded
+from sim.checks.climb.stage import Stage
+from sim.checks.climb.wording import objective_text, stage_text
+from sim.checks.timed import shortage_in
 from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
-from sim.verify.checks.contention import shortage_in
-from sim.verify.checks.fast import MIN_ANSWERS, objective_text
-from sim.verify.checks.load.bottleneck import FAILS_REQUESTS_S
-from sim.verify.checks.load.overload import how_it_ended, stage_text
-from sim.verify.checks.load.stages import has_errors, rounded
+from sim.verify.checks.load.overload import how_it_ended
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.subjects import Subjects
-from sim.verify.events.application_load import DrillAtRate, Pods, Stage
+from sim.verify.events.application_load import DrillAtRate, Pods
 
 CAPACITY_LOST = Rule(
     "disruption-takes-capacity",

@@ -6,12 +6,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
+from sim.checks.climb.rates import rounded
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.verify.checks import rule_names
-from sim.verify.checks.load.stages import rounded
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.subjects import Subjects
 from sim.verify.events.application_load import Gauge, Growth, Holding

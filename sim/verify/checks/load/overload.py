@@ -5,7 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
+from sim.checks.climb.bottleneck import Bottleneck, LimitingResource, bottleneck_in, bottleneck_of
+from sim.checks.climb.rates import MIN_ANSWERS, highest_held, meets, overloads, rounded
+from sim.checks.climb.stage import Stage
+from sim.checks.climb.wording import objective_text, stage_text
 from sim.checks.recovery import lasted
+from sim.checks.timed import shortage_in
 from sim.facts import NO_FACTS, Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
@@ -15,13 +20,11 @@ from sim.support.settings.objectives import Objective
 from sim.support.wording import counted
 from sim.verdict import Status
 from sim.verify.checks import rule_names
-from sim.verify.checks.contention import shortage_in, undecided_by
-from sim.verify.checks.fast import MIN_ANSWERS, SLOW_SERVICE, objective_text
-from sim.verify.checks.load.bottleneck import Bottleneck, LimitingResource, bottleneck_in, bottleneck_of
-from sim.verify.checks.load.stages import highest_held, is_behind, meets, overloads, rounded
+from sim.verify.checks.contention import undecided_by
+from sim.verify.checks.fast import SLOW_SERVICE
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.subjects import Subjects, container_named, last_error_line
-from sim.verify.events.application_load import AfterLoad, BatchErrors, Climb, ContainerRestart, Stage, WriteCount
+from sim.verify.events.application_load import AfterLoad, BatchErrors, Climb, ContainerRestart, WriteCount
 from sim.verify.events.symptoms import OOM_KILLED
 
 NOT_SURVIVED = Rule(
@@ -88,15 +91,6 @@ def capacity_text(climb: Climb, bottleneck: Bottleneck) -> str:
         return f"{name} did not hold {rounded(overloads(climb.stages)[0].rate_per_s)} a second: {bottleneck.what}."
     rate = f"{'at least ' if bottleneck.is_of_the_rig else ''}{rounded(held.rate_per_s)} a second"
     return f"{name} held {rate}, 99 % within {lasted(held.p99_s * 1000)}. Then {bottleneck.what}."
-
-
-def stage_text(stage: Stage) -> str:
-    parts = [f"99 % within {lasted(stage.p99_s * 1000)}"] if stage.acknowledged else []
-    if stage.failed:
-        parts.append(f"{stage.failed} of {stage.acknowledged + stage.failed} failed")
-    if is_behind(stage):
-        parts.append(f"the last writes arrived {lasted(stage.queue_delay_s * 1000)} late")
-    return f"{rounded(stage.rate_per_s)} a second for {stage.duration_s:.0f} s: {', '.join(parts)}"
 
 
 def how_it_ended(restart: ContainerRestart) -> str:

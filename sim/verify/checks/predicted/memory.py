@@ -11,6 +11,7 @@ from sim.manifests.discover.model import Server
 from sim.manifests.read.values import amount
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.servers.discovered.tuning import MemoryBound
+from sim.support.wording import mebibytes
 
 OUTGROWS_LIMIT = Rule(
     "cache-outgrows-limit",
@@ -69,10 +70,6 @@ def fate_when_full(bound: MemoryBound, limit_bytes: int) -> str:
     if 0 < _TIGHT_SHARE * limit_bytes < bound.size_bytes:
         return "with its overhead it is likely to be OOMKilled once it is full"
     return ""
-
-
-def mebibytes(size_bytes: float) -> str:
-    return f"{size_bytes / _MIB:.0f}Mi"
 
 
 def compared(bound: MemoryBound, limit_bytes: int) -> str:

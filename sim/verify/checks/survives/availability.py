@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from sim.checks import operations as ledger_ops
 from sim.checks.recovery import lasted
+from sim.checks.timed import shortage_in
 from sim.facts import Facts, Problem
 from sim.history import only
 from sim.manifests.audit.scaling_advice import database_file_fix, rolling_update_fix, second_pod_fix
@@ -17,7 +18,6 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.verdict import Fidelity
 from sim.verify.checks import rule_names
-from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.drill_runs import DrillRun

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
+from sim.checks.timed import shortage_in
 from sim.history import Observation
 from sim.manifests.discover.connections.dependencies import reachable
 from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity, measured
 from sim.support.wording import counted
-from sim.verify.checks.contention import doubt_of, shortage_in
+from sim.verify.checks.contention import doubt_of
 from sim.verify.checks.log_excerpts import NETWORK_ERROR
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted.start_order import DEADLOCK, GIVES_UP

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
 
+from sim.checks.timed import shortage_in
 from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
@@ -14,7 +15,7 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step, measured
 from sim.support.wording import counted
 from sim.verdict import Status
-from sim.verify.checks.contention import shortage_in, undecided_by
+from sim.verify.checks.contention import undecided_by
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted.readiness import EARLY_TRAFFIC
 from sim.verify.checks.subjects import Subjects

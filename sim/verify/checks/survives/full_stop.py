@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from sim.checks.timed import shortage_in
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Severity, measured
 from sim.support.wording import counted, listed
-from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.predicted.ordered_start import START_DEADLOCK
 from sim.verify.checks.subjects import Subjects, fidelity_of, log_lines
 from sim.verify.checks.survives.drill_runs import DrillRun, by_workload, drills_in

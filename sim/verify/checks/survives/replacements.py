@@ -6,7 +6,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from statistics import median
 
-from sim.verify.checks.contention import shortage_in
+from sim.checks.timed import shortage_in
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.requests import failed, how_it_failed
 from sim.verify.checks.survives.turns import Turn

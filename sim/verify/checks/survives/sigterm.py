@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
+from sim.checks.timed import shortage_in
 from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, measured
 from sim.support.wording import counted
-from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.predicted.sigterm import IGNORES_SIGTERM
 from sim.verify.checks.subjects import Subjects, container_named
 from sim.verify.events.drills import TurnEnd

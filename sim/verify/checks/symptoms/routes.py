@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from http import HTTPStatus
 
+from sim.checks.timed import shortage_in
 from sim.facts import Facts
 from sim.history import Observation
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity
 from sim.support.contention import Contention
-from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.subjects import end_of_log, last_error_line

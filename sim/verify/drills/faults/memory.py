@@ -14,7 +14,8 @@ from sim.errors import Refused, SimError, Unreachable
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.ledger_store import Filler, Fullness
 from sim.support.waiting import poll
-from sim.verify.checks.predicted.memory import mebibytes, memory_limit_bytes
+from sim.support.wording import mebibytes
+from sim.verify.checks.predicted.memory import memory_limit_bytes
 from sim.verify.cluster.recorder import outcome_of
 from sim.verify.cluster.server_access import login_to
 from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, first_servers, hit_each

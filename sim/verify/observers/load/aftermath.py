@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
+from sim.checks.climb.stage import ContainerUse
 from sim.history import Outcome
 from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.events.application_load import AfterLoad, ContainerRestart, ContainerUse
+from sim.verify.events.application_load import AfterLoad, ContainerRestart
 from sim.verify.events.symptoms import OOM_KILLED, SymptomKind
 from sim.verify.observers.load.flows import Flow, RejectedError, TurnedAwayError, first_failure
 from sim.verify.observers.reconnection import reconnect_timeout_s

@@ -6,13 +6,9 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
-from sim.history import Outcome
-from sim.support.contention import MOST_ATTEMPTS
-from sim.support.settings.objectives import Objective
-from sim.verify.checks.contention import shortage_in
-from sim.verify.checks.fast import MIN_ANSWERS
-from sim.verify.checks.load.bottleneck import bottleneck_of
-from sim.verify.checks.load.stages import (
+from sim.checks.climb.bottleneck import bottleneck_of
+from sim.checks.climb.rates import (
+    MIN_ANSWERS,
     MIN_RATE_PER_S,
     has_errors,
     has_held,
@@ -24,9 +20,14 @@ from sim.verify.checks.load.stages import (
     next_rate_per_s,
     overloads,
 )
+from sim.checks.climb.stage import Stage
+from sim.checks.timed import shortage_in
+from sim.history import Outcome
+from sim.support.contention import MOST_ATTEMPTS
+from sim.support.settings.objectives import Objective
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events.application_load import AfterLoad, Climb, ContainerRestart, Stage
+from sim.verify.events.application_load import AfterLoad, Climb, ContainerRestart
 from sim.verify.events.symptoms import SymptomKind
 from sim.verify.observers.load.aftermath import await_recovery, restarts_since
 from sim.verify.observers.load.flows import Flow

@@ -1,27 +1,21 @@
-"""The running containers with their limits, and what they use of those during a stage."""
+"""The running containers with their limits, and a meter of what they use of those."""
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
-from itertools import pairwise
+from dataclasses import dataclass
 
 from sim.cluster.inspection.pod_status import container_statuses
 from sim.cluster.nodes.pods import ControlGroup, read_pressures
 from sim.cluster.resources import Object
-from sim.engine.host_facts import HostLoad
-from sim.engine.on_host.resources import Pressure
 from sim.errors import SimError
+from sim.load.use_meter import MeteredContainer, UseMeter
 from sim.manifests.discover.model import Server, Workload
 from sim.servers.discovered.container import Container
 from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.server_access import login_to
-from sim.verify.events.application_load import ContainerUse
-
-_SATURATED_SHARE = 0.9
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,71 +81,11 @@ class Containers:
         return limit.connections
 
 
-@dataclass(frozen=True, slots=True)
-class _Reading:
-    at_s: float
-    host: HostLoad | None
-    pressures: Sequence[Pressure | None]
-
-
-@dataclass(slots=True)
-class UseMeter:
-    """Reads these containers and the machine whenever it is told to."""
-
-    platform: Deployed
-    containers: Sequence[RunningContainer]
-    _readings: list[_Reading] = field(default_factory=list)
-
-    def read(self) -> None:
-        """Raises RigError."""
-        pressures = read_pressures([container.group for container in self.containers])
-        self._readings.append(_Reading(self.platform.recorder.clock.now_s(), self.platform.cluster.host(), pressures))
-
-    def has_seen_a_kill(self) -> bool:
-        pairs = zip(self._readings[0].pressures, self._readings[-1].pressures, strict=True)
-        return any(first and (last is None or last["oom_kills"] > first["oom_kills"]) for first, last in pairs)
-
-    def machine_share(self, duration_s: float) -> float:
-        """Returns how busy all cores were in the first ``duration_s``."""
-        readings = self._first(duration_s)
-        first, last = readings[0], readings[-1]
-        if first is last or not first.host or not last.host:
-            return 0.0
-        return round((last.host.busy_s - first.host.busy_s) / (last.at_s - first.at_s) / last.host.cpus, 2)
-
-    def saturated_seconds(self, from_s: float) -> list[int]:
-        """Returns the seconds, counted from that time, in which all cores were busy."""
-        busy_s, available_s = defaultdict[int, float](float), defaultdict[int, float](float)
-        for before, after in pairwise(self._readings):
-            if before.host and after.host:
-                second = int(before.at_s - from_s)
-                busy_s[second] += after.host.busy_s - before.host.busy_s
-                available_s[second] += (after.at_s - before.at_s) * after.host.cpus
-        return [second for second in busy_s if busy_s[second] >= _SATURATED_SHARE * available_s[second]]
-
-    def uses(self, duration_s: float, max_connections: Mapping[ObjectId, int]) -> Iterator[ContainerUse]:
-        """The CPU is that of the first ``duration_s``, in which the load was sent."""
-        for index, running in enumerate(self.containers):
-            alive = [pressure for reading in self._readings if (pressure := reading.pressures[index])]
-            if not alive:
-                continue
-            end = min(len(alive), len(self._first(duration_s))) - 1
-            first, last = alive[0], alive[end]
-            elapsed_s = self._readings[end].at_s - self._readings[0].at_s
-            periods = max(1, last["periods"] - first["periods"])
-            yield ContainerUse(
-                workload=str(running.workload.id),
-                container=running.container.name,
-                cores=round((last["cpu_s"] - first["cpu_s"]) / elapsed_s, 3) if elapsed_s else 0.0,
-                limit_cores=running.limit_cores,
-                throttled_share=round((last["throttled_periods"] - first["throttled_periods"]) / periods, 2),
-                memory_bytes=max(pressure["memory_bytes"] for pressure in alive),
-                limit_bytes=running.limit_bytes,
-                connections=max(pressure["connections"] for pressure in alive),
-                max_connections=max_connections.get(running.workload.id, 0),
-                oom_kills=alive[-1]["oom_kills"] - first["oom_kills"],
-                has_ended=self._readings[-1].pressures[index] is None,
-            )
-
-    def _first(self, duration_s: float) -> list[_Reading]:
-        return [reading for reading in self._readings if reading.at_s <= self._readings[0].at_s + duration_s]
+def use_meter(platform: Deployed, containers: Sequence[RunningContainer]) -> UseMeter:
+    """Returns a meter of these containers. Its readings raise RigError."""
+    groups = [running.group for running in containers]
+    metered = [
+        MeteredContainer(str(running.workload.id), running.container.name, running.limit_cores, running.limit_bytes)
+        for running in containers
+    ]
+    return UseMeter(platform.recorder.clock, metered, lambda: read_pressures(groups), platform.cluster.host)

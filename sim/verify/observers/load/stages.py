@@ -3,35 +3,25 @@
 from __future__ import annotations
 
 import random
-import re
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field, replace
 from itertools import chain
 
-from sim.checks.statistics.histogram import Latencies
+from sim.checks.climb.rates import has_held, rounded
+from sim.checks.climb.stage import Stage
 from sim.load.direct import DirectLoad
 from sim.load.open_loop import Segment
-from sim.load.samples import Interval, LoadReport
+from sim.load.samples import LoadReport
+from sim.load.stages import GRACE_S, MAX_IN_FLIGHT, NO_CONNECTION_LEFT, stage_of
 from sim.manifests.discover.model import Workload
-from sim.verify.checks.load.stages import has_held, rounded
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.events.application_load import Stage
-from sim.verify.observers.load.containers import Containers, UseMeter
+from sim.verify.observers.load.containers import Containers, use_meter
 from sim.verify.observers.load.flows import Balancer, Flow, TurnedAwayError
 from sim.verify.observers.servers.server_data import recent_log
 
-MAX_IN_FLIGHT = 192
-"""More than MySQL and PostgreSQL accept by default."""
-_GRACE_S = 1.0
-_NO_CONNECTION_LEFT = re.compile(
-    r"too many (?:connections|clients)|max number of clients|connection slots are reserved|max_user_connections",
-    re.IGNORECASE,
-)
 _MAX_SEARCHED_LOGS = 8
-_CATCHING_UP_S = 2
-"""After a second without a free core, the requests that have piled up still delay others."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,8 +47,8 @@ class StageRunner:
         reached = [workload for workload in platform.workloads if workload.id in flow.reach]
         # An image may name a neighbour that no manifest does.
         near = [each for each in platform.workloads if each.id in flow.reach or each.namespace == flow.entry.namespace]
-        meter = UseMeter(platform, self.containers.of(near))
-        limits = {workload.id: self.containers.max_connections(workload) for workload in reached if meter.containers}
+        meter = use_meter(platform, self.containers.of(near))
+        limits = {str(each.id): self.containers.max_connections(each) for each in reached if meter.containers}
 
         def should_stop() -> bool:
             platform.cluster.raise_if_stopped()
@@ -71,35 +61,16 @@ class StageRunner:
         sent_s = clock.now_s() - report.began_s
         queue_delay_s = max(0.0, flow.arrivals.wait() - flow.arrivals.usual_s) if flow.arrivals else 0.0
         meter.read()
-        medians_s = [second.latencies.quantile_s(0.5) for second in report.intervals if second.latencies.count]
-        self._medians_s[flow] += medians_s
-        message = max(report.errors, key=report.errors.__getitem__, default="").removeprefix("failed: ")
-        saturated = meter.saturated_seconds(report.began_s)
-        stage = Stage(
-            rate_per_s=rate_per_s,
-            duration_s=round(report.duration_s, 2),
-            acknowledged=report.good,
-            failed=report.due - report.good,
+        stage = replace(
+            stage_of(report, meter, limits, self._medians_s[flow], sent_s=sent_s, queue_delay_s=queue_delay_s),
             turned_away=turned_away,
-            carried_per_s=round(report.good / (sent_s + queue_delay_s), 2),
-            usual_median_s=min(self._medians_s[flow], default=0.0),
-            last_median_s=medians_s[-1] if medians_s else 0.0,
-            p99_s=report.latencies.quantile_s(0.99),
-            queue_delay_s=round(queue_delay_s, 2),
-            message=message,
-            machine_share=meter.machine_share(report.duration_s),
-            generator_cores=round(report.cpu_share, 2),
-            containers=tuple(meter.uses(report.duration_s, limits)),
             contention=platform.contention(report.began_s),
             lost_s=platform.lost_s(report.began_s),
-            calm_p99_s=_latencies_in(_calm_seconds(report, saturated)).quantile_s(0.99),
-            calm_failed=sum(second.errors for second in _calm_seconds(report, saturated)),
-            saturated_s=_longest_run(saturated),
         )
         if has_held(stage):
             return stage
-        lines = chain([message], self._log_lines(reached, clock.now_s() - report.began_s))
-        return replace(stage, log=next(filter(_NO_CONNECTION_LEFT.search, lines), ""))
+        lines = chain([stage.message], self._log_lines(reached, clock.now_s() - report.began_s))
+        return replace(stage, log=next(filter(NO_CONNECTION_LEFT.search, lines), ""))
 
     def _play(self, flow: Flow, segment: Segment, until: Callable[[], bool]) -> tuple[LoadReport, int]:
         """Also returns how many requests were turned away."""
@@ -114,7 +85,7 @@ class StageRunner:
 
         workers = [send] * (1 if flow.is_serial else min(MAX_IN_FLIGHT, segment.count))
         clock = self.platform.recorder.clock
-        load = DirectLoad(workers, clock, self.rng, grace_s=_GRACE_S, operation_timeout_s=3 * flow.timeout_s)
+        load = DirectLoad(workers, clock, self.rng, grace_s=GRACE_S, operation_timeout_s=3 * flow.timeout_s)
         with closing(self.balancer.pool):
             return load.play(segment, until=until), len(turned_away)
 
@@ -122,24 +93,3 @@ class StageRunner:
         for running in self.containers.of(workloads)[:_MAX_SEARCHED_LOGS]:
             for line in recent_log(self.platform, running.pod, running.container.name, within_s):
                 yield line.text
-
-
-def _calm_seconds(report: LoadReport, saturated: Collection[int]) -> Iterator[Interval]:
-    for second in report.intervals:
-        if not any(-1 <= second.at_s - busy <= _CATCHING_UP_S for busy in saturated):
-            yield second
-
-
-def _latencies_in(seconds: Iterable[Interval]) -> Latencies:
-    latencies = Latencies()
-    for second in seconds:
-        latencies.merge(second.latencies)
-    return latencies
-
-
-def _longest_run(seconds: Sequence[int]) -> int:
-    longest = length = 0
-    for second in sorted(seconds):
-        length = length + 1 if second - 1 in seconds else 1
-        longest = max(longest, length)
-    return longest

@@ -3,23 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 
+from sim.checks.climb.bottleneck import bottleneck_of
 from sim.history import Observation
-from sim.support.settings.objectives import Objective
-from sim.verify.checks.load.bottleneck import bottleneck_of
+from sim.report.charts.rate_curve import RateCurve
 from sim.verify.checks.load.overload import capacity_text
-from sim.verify.events.application_load import AfterLoad, Climb, Stage
-
-
-@dataclass(frozen=True, slots=True)
-class RateCurve:
-    """``stages`` are by their rates."""
-
-    subject: str
-    summary: str
-    stages: tuple[Stage, ...]
-    objective: Objective | None
+from sim.verify.events.application_load import AfterLoad, Climb
 
 
 def rate_curves_in(observations: Sequence[Observation]) -> tuple[RateCurve, ...]:

@@ -7,10 +7,11 @@ from dataclasses import dataclass
 
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
+from sim.report.charts.rate_curve import RateCurve
 from sim.result import Result
 from sim.verify.checks.survives.attempts import last_attempts
 from sim.verify.report.pictures.blast import Blast, blasts_in
-from sim.verify.report.pictures.climbs import RateCurve, rate_curves_in
+from sim.verify.report.pictures.climbs import rate_curves_in
 from sim.verify.report.pictures.connections import ProbedConnection, connections_in
 from sim.verify.report.pictures.journeys import JourneyPath, journey_paths_in
 from sim.verify.report.pictures.timelines import Timeline, timelines_in

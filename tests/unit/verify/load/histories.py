@@ -1,9 +1,9 @@
 """A web server with a database, and step 6's events about them."""
 
+from sim.checks.climb.stage import ContainerUse, Stage
 from sim.history import Observation
 from sim.manifests.discover.inventory import discover
 from sim.support.object_id import ObjectId
-from sim.verify.events.application_load import ContainerUse, Stage
 from tests.docker.programs.client_manifests import mysql, web
 
 WEB, DB = "Deployment default/web", "StatefulSet default/db"

@@ -2,11 +2,11 @@
 
 import pytest
 
+from sim.checks.climb.rates import usual_error_share
 from sim.history import Outcome
 from sim.support.settings.objectives import Objective
 from sim.verdict import Status
 from sim.verify.checks.load.drills_at_rate import judge_drills_at_rate
-from sim.verify.checks.load.stages import usual_error_share
 from sim.verify.events.application_load import ContainerRestart, DrillAtRate, Pods
 from tests.unit.verify.load.histories import WEB, judged, stage
 

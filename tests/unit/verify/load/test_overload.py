@@ -2,6 +2,7 @@
 
 import pytest
 
+from sim.checks.climb.rates import held_rate_per_s, next_rate_per_s
 from sim.errors import BadInput
 from sim.history import Outcome
 from sim.not_checked import NotChecked
@@ -10,7 +11,6 @@ from sim.support.settings.objectives import Objective
 from sim.support.settings.project import find_project
 from sim.verdict import Status
 from sim.verify.checks.load.overload import judge_overload
-from sim.verify.checks.load.stages import held_rate_per_s, next_rate_per_s
 from sim.verify.events.application_load import AfterLoad, BatchErrors, Climb, ContainerRestart, WriteCount
 from sim.verify.options import LiveOptions
 from sim.verify.steps.application_load import _may_send

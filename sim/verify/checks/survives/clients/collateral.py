@@ -6,13 +6,13 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from sim.checks.timed import shortage_in
 from sim.facts import Facts
 from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import listed
-from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.requests import failed, fails_mostly, failures_in_words

@@ -6,11 +6,12 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
+from sim.checks.timed import shortage_in
 from sim.facts import Facts
 from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Severity, measured
 from sim.support.wording import counted
-from sim.verify.checks.contention import shortage_in, undecided_by
+from sim.verify.checks.contention import undecided_by
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted.liveness import CASCADE
 from sim.verify.checks.subjects import Subjects, container_named

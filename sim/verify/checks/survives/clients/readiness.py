@@ -7,13 +7,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
 
+from sim.checks.timed import shortage_in
 from sim.facts import Facts
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import counted, listed
-from sim.verify.checks.contention import shortage_in, undecided_by
+from sim.verify.checks.contention import undecided_by
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.subjects import Subjects, container_named
 from sim.verify.checks.survives.requests import how_it_failed

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from sim.checks.recovery import lasted
+from sim.checks.timed import shortage_in
 from sim.facts import Facts, Problem
 from sim.history import Observation, Outcome
 from sim.manifests.audit.storage_advice import persistence_fix
@@ -15,7 +16,7 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Rule, Severity, Step
 from sim.servers.discovered.usage_access import Waits
 from sim.support.wording import counted, listed
-from sim.verify.checks.contention import shortage_in, undecided_by
+from sim.verify.checks.contention import undecided_by
 from sim.verify.checks.log_excerpts import NETWORK_ERROR, misses_data
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.subjects import Subjects, end_of_log, log_lines

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from sim.checks.timed import shortage_in
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Severity, measured
-from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted.failover import NO_FAILOVER
 from sim.verify.checks.subjects import Subjects, fidelity_of

@@ -8,13 +8,12 @@ from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Details, Result, Severity, measured
 from sim.servers.discovered.tuning import MemoryBound
-from sim.support.wording import counted
+from sim.support.wording import counted, mebibytes
 from sim.verify.checks.predicted.memory import (
     OUTGROWS_LIMIT,
     compared,
     fate_when_full,
     fix_details,
-    mebibytes,
     memory_limit_bytes,
     outgrows,
 )

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from sim.checks.timed import shortage_in
 from sim.facts import Facts
 from sim.history import Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server
 from sim.result import Details, Result, Severity, measured
-from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.predicted.partitions import SPLIT_BRAIN
 from sim.verify.checks.subjects import Subjects, fidelity_of
 from sim.verify.checks.survives.data.durability import (

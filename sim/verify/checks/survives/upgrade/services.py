@@ -7,12 +7,12 @@ from collections.abc import Sequence
 from http import HTTPStatus
 
 from sim.checks.recovery import lasted
+from sim.checks.timed import shortage_in
 from sim.facts import Facts, Problem
 from sim.history import Observation, Outcome
 from sim.not_checked import NotChecked
 from sim.result import Details, Result, Rule, Severity, Step
 from sim.support.wording import counted
-from sim.verify.checks.contention import shortage_in
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted import upgrade as predicted
 from sim.verify.checks.subjects import Subjects, end_of_log, log_lines

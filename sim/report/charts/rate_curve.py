@@ -3,20 +3,31 @@
 from __future__ import annotations
 
 import math
+from dataclasses import dataclass
 
 from markupsafe import Markup
 
+from sim.checks.climb.rates import has_held, is_behind
+from sim.checks.climb.stage import Stage
+from sim.checks.climb.wording import stage_text
 from sim.report.charts.panel import Panel
 from sim.report.charts.svg import drawing, element, line, path, text, ticks
 from sim.report.labels import number_text
-from sim.verify.checks.load.overload import stage_text
-from sim.verify.checks.load.stages import has_held, is_behind
-from sim.verify.events.application_load import Stage
-from sim.verify.report.pictures.climbs import RateCurve
+from sim.support.settings.objectives import Objective
 
 _WIDTH, _HEIGHT = 900.0, 236.0
 _LEFT, _RIGHT = 56.0, 872.0
 _ROWS = (34.0, 190.0)
+
+
+@dataclass(frozen=True, slots=True)
+class RateCurve:
+    """``stages`` are by their rates."""
+
+    subject: str
+    summary: str
+    stages: tuple[Stage, ...]
+    objective: Objective | None
 
 
 def rate_curve(curve: RateCurve) -> Markup:

@@ -6,11 +6,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 
-from sim.verify.checks.contention import shortage_in
-from sim.verify.checks.load.stages import has_errors, has_held, has_killed, is_behind, is_slowing, overloads
-from sim.verify.checks.predicted.memory import mebibytes
-from sim.verify.events.application_load import Climb, ContainerRestart, ContainerUse, Stage
-from sim.verify.events.symptoms import OOM_KILLED
+from sim.checks.climb.rates import has_errors, has_held, has_killed, is_behind, is_slowing, overloads
+from sim.checks.climb.stage import Climbed, ContainerUse, Restart, Stage
+from sim.checks.timed import shortage_in
+from sim.support.wording import mebibytes
 
 _NEARLY_ALL = 0.8
 _THROTTLED_SHARE = 0.5
@@ -46,7 +45,7 @@ class Bottleneck:
         return self.limit in {LimitingResource.MACHINE, LimitingResource.NONE}
 
 
-def bottleneck_of(climb: Climb, restarts: Sequence[ContainerRestart] = ()) -> Bottleneck:
+def bottleneck_of(climb: Climbed, restarts: Sequence[Restart] = ()) -> Bottleneck:
     """The lowest stage that shows a cause decides."""
     too_high = overloads(climb.stages)
     if not too_high:
@@ -55,7 +54,7 @@ def bottleneck_of(climb: Climb, restarts: Sequence[ContainerRestart] = ()) -> Bo
     return next(filter(None, causes), None) or _in_the_application(too_high[0], climb)
 
 
-def bottleneck_in(stage: Stage, climb: Climb, restarts: Sequence[ContainerRestart] = ()) -> Bottleneck | None:
+def bottleneck_in(stage: Stage, climb: Climbed, restarts: Sequence[Restart] = ()) -> Bottleneck | None:
     """A busy machine lets requests pile up, which then take memory and connections. So it comes before those."""
     return (
         _refusals(stage)
@@ -93,7 +92,7 @@ def _throttled(stage: Stage) -> list[ContainerUse]:
     ]
 
 
-def _cpu_limit(stage: Stage, climb: Climb) -> Bottleneck | None:
+def _cpu_limit(stage: Stage, climb: Climbed) -> Bottleneck | None:
     """A container that was as busy at half the rate is busy with something else."""
     easy = [other for other in climb.stages if has_held(other) and other.rate_per_s < stage.rate_per_s / 2]
     always = {(use.workload, use.container) for other in easy[:1] for use in _throttled(other)}
@@ -101,13 +100,13 @@ def _cpu_limit(stage: Stage, climb: Climb) -> Bottleneck | None:
     return _at_its_cpu_limit(suspects, climb) if suspects else None
 
 
-def _at_its_cpu_limit(suspects: Sequence[ContainerUse], climb: Climb) -> Bottleneck:
+def _at_its_cpu_limit(suspects: Sequence[ContainerUse], climb: Climbed) -> Bottleneck:
     use = max(suspects, key=lambda use: (use.workload == climb.target, use.throttled_share))
     what = f"{_container(use)} reached its CPU limit of {use.limit_cores * 1000:.0f}m"
     return Bottleneck(LimitingResource.CPU, what, f"Raise resources.limits.cpu of {_container(use)}.")
 
 
-def _rig(stage: Stage, climb: Climb) -> Bottleneck | None:
+def _rig(stage: Stage, climb: Climbed) -> Bottleneck | None:
     """It can delay requests, but explains no failure that came without a delay."""
     if (has_errors(stage) or has_killed(stage)) and not is_slowing(stage):
         return None
@@ -124,7 +123,7 @@ def _rig(stage: Stage, climb: Climb) -> Bottleneck | None:
     return None
 
 
-def _has_failed_while_idle(stage: Stage, climb: Climb) -> bool:
+def _has_failed_while_idle(stage: Stage, climb: Climbed) -> bool:
     """Whether requests failed while the containers hardly computed. Then they waited for something else than a core.
 
     The scheduler gives a container that wants to compute its share, also of a machine that is full.
@@ -139,8 +138,8 @@ def _cores_used(stage: Stage) -> float:
     return sum(use.cores for use in stage.containers)
 
 
-def _oom_kill(stage: Stage, restarts: Sequence[ContainerRestart]) -> Bottleneck | None:
-    killed = {(restart.workload, restart.container) for restart in restarts if restart.reason == OOM_KILLED}
+def _oom_kill(stage: Stage, restarts: Sequence[Restart]) -> Bottleneck | None:
+    killed = {(restart.workload, restart.container) for restart in restarts if restart.was_oom_killed}
     for use in stage.containers:
         if use.oom_kills or (use.has_ended and (use.workload, use.container) in killed):
             return _memory_limit(use)
@@ -173,7 +172,7 @@ def _connections(stage: Stage) -> Bottleneck | None:
     )
 
 
-def _worker(stage: Stage, climb: Climb) -> Bottleneck | None:
+def _worker(stage: Stage, climb: Climbed) -> Bottleneck | None:
     if not is_behind(stage):
         return None
     names = " or ".join(map(_name, climb.workers or (climb.target,)))
@@ -182,7 +181,7 @@ def _worker(stage: Stage, climb: Climb) -> Bottleneck | None:
     )
 
 
-def _in_the_application(stage: Stage, climb: Climb) -> Bottleneck:
+def _in_the_application(stage: Stage, climb: Climbed) -> Bottleneck:
     """Without another cause, the workload that takes the requests counts also if it was throttled at any rate.
 
     Any other throttled workload may have no part in the requests, so it is mentioned and not blamed.

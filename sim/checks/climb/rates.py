@@ -5,9 +5,9 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
+from sim.checks.climb.stage import Stage
 from sim.checks.recovery import GOOD_WITHIN_S
 from sim.support.settings.objectives import Objective
-from sim.verify.events.application_load import Stage
 
 _MAX_ERROR_SHARE = 0.01
 _MAX_SLOWDOWN = 0.1
@@ -17,6 +17,8 @@ _PRECISION = 1.2
 _SAFE_SHARE = 0.9
 _MAX_REFINEMENTS = 3
 MIN_RATE_PER_S = 0.1
+MIN_ANSWERS = 100
+"""With fewer, no objective is met."""
 
 
 def has_errors(stage: Stage, allowed_share: float = _MAX_ERROR_SHARE) -> bool:
