@@ -18,9 +18,10 @@ from pathlib import Path
 import docker
 from sim.scenarios.throughput.requests import requests_of
 
+from sim.checks.statistics.changes import Call
 from sim.clock import SystemClock
 from sim.documented.comparison.judgement import USUAL_REPEATS, compare
-from sim.documented.comparison.model import Call, Comparison, ComparisonRequest
+from sim.documented.comparison.model import Comparison, ComparisonRequest
 from sim.documented.comparison.runs import read_build
 from sim.documented.containers.builds import renew, with_plan
 from sim.documented.containers.stack import DocumentedStack, open_stack

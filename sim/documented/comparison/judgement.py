@@ -1,8 +1,7 @@
 """Classifies each figure: changed beyond the noise, no relevant change, or inconclusive.
 
-It is a regression when the ratio's whole interval is on the worse side of 1 and the change is large enough to report.
-There is no change when the whole interval stays below the change that must be detected. The confidence is divided among
-all figures (Bonferroni), so that comparing a build with itself reports any change in at most one of twenty comparisons.
+The confidence is divided among all figures (Bonferroni), so that comparing a build with itself reports any change in at
+most one of twenty comparisons.
 """
 
 from __future__ import annotations
@@ -12,9 +11,10 @@ import random
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
+from sim.checks.statistics.changes import Call, call_of
 from sim.checks.statistics.ratios import Ratio, free_ratio, paired_ratio
 from sim.documented.comparison.metrics import NEIGHBOUR, Better, asked_merit, merit
-from sim.documented.comparison.model import Call, Comparison, ComparisonRequest, FigureChange, VerdictChange
+from sim.documented.comparison.model import Comparison, ComparisonRequest, FigureChange, VerdictChange
 from sim.documented.comparison.runs import ComparedBuild, Repeat, differing_conditions, interleaved
 from sim.documented.comparison.single_run_noise import ratio_within
 from sim.errors import BadInput
@@ -165,15 +165,16 @@ def _figure(repeat: Repeat, scenario: str, metric: str) -> _Figure | None:
 
 
 def _called(found: FigureChange, worse: Ratio, question: ComparisonRequest, repeats: int) -> FigureChange:
-    if worse.lower > 1 and worse.value >= 1 + question.least_change:
-        return replace(found, call=Call.REGRESSION, why="worse, beyond the noise between runs")
-    if worse.upper < 1 and worse.value <= 1 / (1 + question.least_change):
-        return replace(found, call=Call.IMPROVEMENT, why="better, beyond the noise between runs")
+    call = call_of(worse, question.least_change, question.must_see)
     percent = f"{100 * question.must_see:g} %"
-    if worse.upper < 1 + question.must_see:
-        return replace(found, call=Call.SAME, why=f"less than {percent} worse")
-    more = _repeats_needed(worse, question, repeats)
-    return replace(found, why=f"the noise could hide {percent}", repeats_needed=more)
+    why = {
+        Call.REGRESSION: "worse, beyond the noise between runs",
+        Call.IMPROVEMENT: "better, beyond the noise between runs",
+        Call.SAME: f"less than {percent} worse",
+        Call.INCONCLUSIVE: f"the noise could hide {percent}",
+    }[call]
+    more = _repeats_needed(worse, question, repeats) if call is Call.INCONCLUSIVE else 0
+    return replace(found, call=call, why=why, repeats_needed=more)
 
 
 def _repeats_needed(worse: Ratio, question: ComparisonRequest, repeats: int) -> int | None:

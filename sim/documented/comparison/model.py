@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from enum import StrEnum
 
+from sim.checks.statistics.changes import Call
 from sim.checks.statistics.ratios import Ratio
 from sim.documented.comparison.metrics import Better
 from sim.documented.comparison.runs import ComparedBuild
@@ -12,13 +12,6 @@ from sim.verdict import Status
 
 LEAST_CHANGE = 0.05
 MUST_SEE = 0.20
-
-
-class Call(StrEnum):
-    REGRESSION = "regression"
-    IMPROVEMENT = "improvement"
-    SAME = "no change"
-    INCONCLUSIVE = "inconclusive"
 
 
 @dataclass(frozen=True, slots=True)

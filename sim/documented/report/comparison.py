@@ -6,8 +6,9 @@ from dataclasses import dataclass
 from statistics import median
 from typing import Any
 
+from sim.checks.statistics.changes import Call
 from sim.checks.statistics.ratios import Ratio
-from sim.documented.comparison.model import Call, Comparison, FigureChange
+from sim.documented.comparison.model import Comparison, FigureChange
 from sim.documented.record import plain
 from sim.report.junit import Case, Ending, Suite, write_junit
 from sim.report.labels import number_text

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from sim.checks.statistics.changes import Call
 from sim.documented.comparison.judgement import FEWEST_REPEATS
-from sim.documented.comparison.model import Call
 from sim.documented.containers.stack import DocumentedStack
 from sim.verdict import Status
 from tests.bench.compare import SERVERS, SERVICE, compared, told

@@ -12,9 +12,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from sim.checks.statistics import ratios
+from sim.checks.statistics.changes import Call
 from sim.documented.comparison.judgement import compare
 from sim.documented.comparison.metrics import Better, merit
-from sim.documented.comparison.model import Call, Comparison, ComparisonRequest, FigureChange
+from sim.documented.comparison.model import Comparison, ComparisonRequest, FigureChange
 from sim.documented.comparison.runs import ComparedBuild, differing_conditions, interleaved
 from sim.documented.report.comparison import heads
 from sim.errors import BadInput

@@ -11,12 +11,13 @@ from click.testing import CliRunner
 from sim.scenarios.throughput.requests import requests_of
 
 from sim.checks.statistics import ratios
+from sim.checks.statistics.changes import Call
 from sim.cli.performance.compare import compare_runs
 from sim.cli.performance.compare_builds import is_build, parse_build
 from sim.clock import SteppedClock
 from sim.documented.backends.preparing import StackOptions
 from sim.documented.comparison.judgement import compare
-from sim.documented.comparison.model import Call, Comparison, ComparisonRequest
+from sim.documented.comparison.model import Comparison, ComparisonRequest
 from sim.documented.comparison.runs import interleaved, read_build
 from sim.documented.run.execution import Run
 from sim.documented.run.interleaved_runs import BuildUnderTest, run_interleaved, second_goes_first

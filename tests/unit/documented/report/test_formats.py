@@ -12,7 +12,8 @@ import click
 import pytest
 
 from sim import __version__
-from sim.documented.comparison.model import Call, Comparison, ComparisonRequest, VerdictChange
+from sim.checks.statistics.changes import Call
+from sim.documented.comparison.model import Comparison, ComparisonRequest, VerdictChange
 from sim.documented.comparison.runs import ComparedBuild
 from sim.documented.record import LeftOut, Record
 from sim.documented.report.comparison import render_comparison_junit
