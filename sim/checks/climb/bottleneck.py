@@ -112,7 +112,8 @@ def _rig(stage: Stage, climb: Climbed) -> Bottleneck | None:
         return None
     is_full = stage.machine_share >= _BUSY_MACHINE_SHARE or stage.generator_cores >= _BUSY_GENERATOR_CORES
     if is_full and not _has_failed_while_idle(stage, climb):
-        return Bottleneck(LimitingResource.MACHINE, "this machine had no CPU left")
+        exhausted = "this machine" if stage.machine_share >= _BUSY_MACHINE_SHARE else "sim's load generator"
+        return Bottleneck(LimitingResource.MACHINE, f"{exhausted} had no CPU left")
     delay_s = max(stage.queue_delay_s, stage.last_median_s - stage.usual_median_s)
     if shortage := shortage_in(stage, max(delay_s, FAILS_REQUESTS_S) if has_errors(stage) else delay_s):
         return Bottleneck(LimitingResource.MACHINE, f"this machine was busy: {shortage}")
@@ -128,7 +129,7 @@ def _has_failed_while_idle(stage: Stage, climb: Climbed) -> bool:
 
     The scheduler gives a container that wants to compute its share, also of a machine that is full.
     """
-    if not has_errors(stage) or not stage.containers:
+    if not has_errors(stage) or not stage.containers or stage.generator_cores >= 1:  # then they waited for sim
         return False
     held_cores = max((_cores_used(other) for other in climb.stages if has_held(other)), default=0.0)
     return _cores_used(stage) < max(_IDLE_CORES, held_cores / 2)
