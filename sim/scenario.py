@@ -7,7 +7,7 @@ Scenarios never assert: ``run`` writes history. Judges never contact servers: ``
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Container, Mapping
+from collections.abc import Callable, Collection, Container, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
@@ -17,11 +17,13 @@ from sim.engine.container.state import Limits, OneOffResult, ServerState, Usage
 from sim.engine.host_facts import HostLoad
 from sim.errors import RigError, Unreachable
 from sim.history import TIME_DECIMALS, History, Observation, Outcome
+from sim.rate_results import RateResult
 from sim.servers.protocol import Servers
 from sim.stacks.capabilities import Capability
 from sim.stacks.control import Control
 from sim.stacks.effects import Effect, Safeguard
 from sim.support.contention import Contention, Meter, NoMeter
+from sim.support.settings.objectives import Objective
 from sim.topology.model import Topology
 from sim.topology.plan.model import Plan, ServerKind
 from sim.topology.requirements import Requirement
@@ -49,6 +51,23 @@ __all__ = [
 
 
 @dataclass(frozen=True, slots=True)
+class EarlierRun:
+    """The run that ``--against`` names: the ``rates`` of each scenario, measured on a machine with ``cpus`` cores."""
+
+    run_id: str
+    cpus: int
+    rates: Mapping[str, tuple[RateResult, ...]]
+
+
+@dataclass(frozen=True, slots=True)
+class LoadTargets:
+    """What the load tests are held to. They copy it to their history, so a judge needs no other file."""
+
+    objectives: Mapping[str, Objective] = field(default_factory=dict)
+    earlier: EarlierRun | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class ScenarioContext:
     """What a scenario works with: the running stack, a clock, seeded randomness, and the history to write.
 
@@ -73,6 +92,7 @@ class ScenarioContext:
     safeguard: Safeguard = field(default_factory=Safeguard)
     meter: Meter = field(default_factory=NoMeter)
     attempt: int = 1
+    targets: LoadTargets = field(default_factory=LoadTargets)
 
     @property
     def cluster(self) -> ClusterUnderTest:
@@ -181,6 +201,7 @@ class Scenario:
 
     ``corrections``: the contradictions of the document, such as ``C3``, without whose correction it would not pass.
     ``promises``: patterns of the topology's keys, such as ``broker.*``, whose documented values it tests.
+    ``objective_keys``: of a load test at a rising rate, the keys of ``objectives`` that it measures.
     """
 
     name: str
@@ -230,6 +251,7 @@ class Scenario:
     corrections: tuple[str, ...] = ()
     load_test: bool = False
     promises: tuple[str, ...] = ()
+    objective_keys: Callable[[Topology], Collection[str]] | None = None
 
     @property
     def all_capabilities(self) -> tuple[Capability, ...]:

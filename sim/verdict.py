@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from sim.not_checked import NotChecked
+from sim.rate_results import RateResult
 
 
 class Status(StrEnum):
@@ -65,6 +66,8 @@ class Verdict:
     """The contradiction in the documentation (``C5``) that fully explains a FAIL, which then counts only if strict."""
     data_fault: bool = False
     """Marks a FAIL for lost, duplicated or unreadable data, which nothing excuses."""
+    rates: tuple[RateResult, ...] = ()
+    """Of a load test at a rising rate."""
 
 
 def passed(reason: str, *evidence: str, numbers: Mapping[str, float] | None = None) -> Verdict:

@@ -20,6 +20,7 @@ from sim.engine.host_facts import Host
 from sim.errors import BadInput
 from sim.nesting import parse_stored_json
 from sim.not_checked import NotChecked
+from sim.rate_results import RateResult
 from sim.stacks.server_rows import ServerRow, StartupSpan
 from sim.support.stored_files import read_text
 from sim.topology.model import Contradiction, Damage
@@ -150,6 +151,8 @@ class ScenarioResult:
     """The initial delay of the documented readiness probe of a server that it restarted. ``rto_ms`` is without it."""
     accepted: str = ""
     """Of an UNKNOWN: the reason for which ``sim-accepted.yaml`` accepts it."""
+    rates: tuple[RateResult, ...] = ()
+    """Of a load test at a rising rate: one for each server or journey that it measured."""
 
     @property
     def group(self) -> str:

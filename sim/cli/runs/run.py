@@ -41,7 +41,7 @@ _NOT_ON_A_CONTEXT = (*_WHICH_STACK, "reuse", "stack", "keep", "keep_on_failure",
 @click.command(
     cls=KeepsStacks,
     groups={
-        "Scenarios": "--essential --scenarios --minutes --seed --strict --accepted",
+        "Scenarios": "--essential --scenarios --minutes --seed --strict --accepted --against",
         "Platform": "--topology --env --only --image --limits --policies --no-policies --server-versions",
         "Where it runs": "--stack --on --compose --keep --keep-on-failure",
         "Speed": "--jobs --shard --serial",
@@ -109,6 +109,12 @@ _NOT_ON_A_CONTEXT = (*_WHICH_STACK, "reuse", "stack", "keep", "keep_on_failure",
     help="The file of accepted findings.",
 )
 @click.option(
+    "--against",
+    type=click.Path(path_type=Path),
+    metavar="REPORT",
+    help="Fail if the throughput is clearly worse than in this run's folder, such as reports/latest.",
+)
+@click.option(
     "--report",
     "reports",
     type=click.Path(path_type=Path, file_okay=False),
@@ -167,6 +173,10 @@ def _options_to_repeat(context: click.Context, stack: str | None) -> tuple[str, 
             words.append(option.opts[0])
             if value is not True:  # a flag has no value
                 words.append(click.format_filename(value))
+    if against := context.params["against"]:
+        # This run moves the link reports/latest.
+        folder = against.parent / against.readlink() if against.is_symlink() else against
+        words += ["--against", click.format_filename(folder)]
     if stack:
         words += ["--stack", stack]
     return tuple(words)

@@ -30,6 +30,7 @@ from sim.documented.run.selection import lasting, on_nodes_of_the_target, select
 from sim.errors import EXIT_PASS, BadInput
 from sim.scenario import Scenario
 from sim.scenarios import coverage
+from sim.support.settings.project import find_project
 from sim.support.shard_choice import ShardChoice
 from sim.topology.load import read_topology_file
 from sim.topology.model import EnvironmentName, Topology
@@ -71,6 +72,7 @@ def run_and_report(
     runtime: str,
     strict: bool,
     accepted: Path | None,
+    against: Path | None,
     reports: Path,
     verbose: bool,
 ) -> int:
@@ -111,6 +113,8 @@ def run_and_report(
         essential=essential,
         whole=not patterns,
         accepted=Accepted.read(accepted),
+        project=find_project(),
+        against=against,
     )
     if context_name or print_role:
         run_limits = RunLimits(time_limit, probe_image=probe_image, probe_user=probe_user)

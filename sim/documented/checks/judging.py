@@ -77,6 +77,7 @@ def judge(scenario: Scenario, evidence: Evidence) -> ScenarioResult:
         corrections=corrections_of(scenario, evidence),
         probe_delay_s=probe_delay_s(evidence) if "rto_ms" in verdict.numbers else 0.0,
         about=subject_of(scenario, evidence, images),
+        rates=verdict.rates,
     )
 
 

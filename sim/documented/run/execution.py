@@ -32,7 +32,7 @@ from sim.engine.host_facts import Host
 from sim.engine.images.server_versions import chosen_versions
 from sim.history import History, Observation, Outcome, read_history
 from sim.report.folders import point_latest
-from sim.scenario import Scenario
+from sim.scenario import LoadTargets, Scenario
 from sim.stacks.server_rows import ServerRow, StartupSpan
 from sim.support.stored_files import HISTORY_FILE, TOPOLOGY_FILE
 from sim.topology.load import TopologyFile
@@ -153,6 +153,7 @@ class Run:
     conclude: Callable[[LiveVerdict], None] | None = None
     entries: tuple[Entry, ...] = ()
     broken_promises: tuple[BrokenPromise, ...] = ()
+    targets: LoadTargets = field(default_factory=LoadTargets)
 
     @property
     def history(self) -> Path:
@@ -185,7 +186,7 @@ class Run:
         self.begin()
         began_s, history = self.clock.now_s(), History(self.history, self.listen)
         runner = ScenarioRunner(
-            self.document.topology, stack, self.clock, self.seed, history, began_s - from_s, self.resets
+            self.document.topology, stack, self.clock, self.seed, history, began_s - from_s, self.resets, self.targets
         )
         session = StackSession(runner, self.conclude)
         interrupt: KeyboardInterrupt | None = None

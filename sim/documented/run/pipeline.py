@@ -23,6 +23,7 @@ from sim.documented.report.write import PAGE_FILE
 from sim.documented.run.batches import Batch, Division, divide
 from sim.documented.run.execution import Keep, Output, Run
 from sim.documented.run.expectation import Accepted, broken_promises, entries_of
+from sim.documented.run.load_targets import earlier_run, has_objective, objectives_for, unmeasurable
 from sim.documented.run.placement import Assigned, StackPlacement, assign, places_for
 from sim.documented.run.remaining_time import RemainingTime
 from sim.documented.run.scheduler import Scheduler
@@ -33,7 +34,8 @@ from sim.documented.topology.promises import given_up
 from sim.errors import BadInput
 from sim.not_checked import NotChecked
 from sim.report.folders import new_run_directory
-from sim.scenario import Scenario
+from sim.scenario import LoadTargets, Scenario
+from sim.support.settings.project import Project
 from sim.support.shard_choice import ShardChoice
 from sim.support.wording import Say
 from sim.topology.load import TopologyFile, read_topology_file
@@ -53,6 +55,8 @@ class RunRequest:
 
     ``named``: the scenarios that were asked for by their exact name. ``essential``: only the essential ones of those
     chosen run. ``whole``: no pattern narrows the run, so it answers for every promise of the document.
+
+    The load tests are held to the objectives of the ``project``, and compared with the report ``against``.
     """
 
     choose: Callable[[Topology], Sequence[Scenario]]
@@ -75,6 +79,8 @@ class RunRequest:
     essential: bool = False
     whole: bool = False
     accepted: Accepted = field(default_factory=Accepted)
+    project: Project = field(default_factory=Project)
+    against: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,6 +98,7 @@ class Selection:
     everywhere: tuple[Scenario, ...]
     shards: tuple[Shard, ...]
     broken_promises: tuple[BrokenPromise, ...]
+    targets: LoadTargets
 
 
 def selection_for(request: RunRequest, say: Say) -> Selection:
@@ -109,10 +116,18 @@ def selection_for(request: RunRequest, say: Say) -> Selection:
     if for_manifests := journeys_left_to_manifests(file.topology):
         say(f"left to sim verify, since they name nothing in the topology: the journeys {', '.join(for_manifests)}")
     places = places_for(backend, file, request.options, running)
+    objectives = objectives_for(request.project, file.topology, places[0].options.environment, say)
+    required = request.named | {one.name for one in chosen if has_objective(one, objectives, file.topology)}
     assigned, without_place = assign(chosen, places)
     broken = broken_promises(file.topology, chosen, without_place, request.accepted, whole=request.whole)
     if not (assigned or broken):
-        _require_reportable_skip(without_place, request.named, places[0].noun)
+        _require_reportable_skip(without_place, required, places[0].noun)
+
+    main = assigned[0][0] if assigned else places[0]
+    earlier = None
+    if request.against is not None:
+        placed = _all_scenarios(assigned)
+        earlier = earlier_run(request.against, placed, main.backend.runtime, main.options.environment, say)
 
     division = Division(request.jobs, request.keep, request.serial, request.watched)
     shards: tuple[Shard, ...] = ()
@@ -125,15 +140,17 @@ def selection_for(request: RunRequest, say: Say) -> Selection:
 
     scenarios = _in_requested_order(chosen, batches)
     skips = [skip for skip in (*without_place, *without_stack) if division.runs(skip.name)]
+    skips += unmeasurable(objectives, file.topology, request.named)
     return Selection(
         file=file,
         scenarios=scenarios,
         batches=batches,
-        left_out=tuple(replace(skip, named=skip.name in request.named) for skip in (*skips, *not_essential)),
-        main=assigned[0][0] if assigned else places[0],
+        left_out=tuple(replace(skip, named=skip.name in required) for skip in (*skips, *not_essential)),
+        main=main,
         everywhere=_all_scenarios(assigned) if shards else scenarios,
         shards=shards,
         broken_promises=broken,
+        targets=LoadTargets(objectives, earlier),
     )
 
 
@@ -224,6 +241,7 @@ def _new_run(request: RunRequest, selection: Selection, output: Output) -> Itera
         options=request.to_repeat,
         shard=request.shard.number if request.shard else 0,
         shards=selection.shards,
+        targets=selection.targets,
     )
     try:
         yield run

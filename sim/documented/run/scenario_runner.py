@@ -19,7 +19,7 @@ from sim.documented.run.needed_servers import NeededServers
 from sim.engine.tunnel.sharing import why_tunnel_was_lost
 from sim.errors import OwnScenarioError, SimError
 from sim.history import ATTEMPT_MARK, History, Observation, Outcome
-from sim.scenario import Scenario, ScenarioContext
+from sim.scenario import LoadTargets, Scenario, ScenarioContext
 from sim.stacks.effects import Safeguard, Stopped
 from sim.support.contention import Meter, NoMeter
 from sim.support.redaction import GATE
@@ -45,6 +45,7 @@ class ScenarioRunner:
     history: History
     origin_s: float
     resets: bool = False
+    targets: LoadTargets = field(default_factory=LoadTargets)
     beside_others: bool = False
     needed: NeededServers = field(default_factory=NeededServers)
     meter: Meter = field(default_factory=NoMeter)
@@ -139,6 +140,7 @@ class ScenarioRunner:
             reset=self._reset_unrecorded if self.resets else None,
             meter=self.meter,
             attempt=self.attempt,
+            targets=self.targets,
         )
 
     def run_again(self, scenario: Scenario, attempt: int, why: str) -> bool:

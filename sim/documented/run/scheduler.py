@@ -160,7 +160,8 @@ class Scheduler:
         folder, backend = run.directory.resolve(), batch.place.backend
         assignments = []
         for number, (request, stack) in enumerate(zip(requests, batch.stacks, strict=True), start=1):
-            assignments.append(Assignment(number, backend, request, folder / f"history-{number}.jsonl", stack.group))
+            history = folder / f"history-{number}.jsonl"
+            assignments.append(Assignment(number, backend, request, history, stack.group, run.targets))
         self._started_at = self._started_at or datetime.now(UTC)
         with workers(self.worker, assignments, self.verdicts.conclude) as opened:
             coordinator = Coordinator(run, opened, self._announce, show_startup, self.output.say, batch.keep.after)

@@ -1,4 +1,4 @@
-"""What step 6 of ``sim verify`` holds a server or a Service to: ``objectives`` in the project's settings."""
+"""What a server, a service or a journey is held to under load: ``objectives`` in the project's settings."""
 
 from __future__ import annotations
 
@@ -39,9 +39,10 @@ class Objective:
         Key(
             _Rate,
             "100",
-            "The requests per second at which it is measured, from 5 to 2000. Default: 25 for a server, 40 for"
-            " `--url`, and otherwise half of the rate that held, up to 40. A journey or a Service must also meet it at"
-            " that rate in a rollout, a drain and the loss of a pod.",
+            "The requests per second at which it is measured, from 5 to 2000. Default in `sim verify`: 25 for a"
+            " server, 40 for `--url`, and otherwise half of the rate that held, up to 40. There a journey or a Service"
+            " must also meet it at that rate in a rollout, a drain and the loss of a pod. `sim docs throughput` has the"
+            " defaults of `sim run`.",
         ),
     ] = None
     error_share: Annotated[

@@ -166,9 +166,10 @@ class Project(Struct, frozen=True):
         Key(
             dict[str, Objective],
             "{db = {p99_ms = 50, rate_per_s = 100, error_share = 0.01}}",
-            "The response times and error rates that step 6 of `sim verify` requires. A key is the name of a server's"
-            ' workload, of a Service or of a journey, `"NAMESPACE/NAME"`, or `"*"` for all other servers and for'
-            " `--url`.",
+            "The response times and error rates that step 6 of `sim verify` and the throughput scenarios of `sim run`"
+            " require. A key is the name of a server's workload, of a Service or of a journey,"
+            ' `"NAMESPACE/NAME"`, or `"*"` for all other servers and for `--url`. `sim run` also takes `checkout`, and'
+            " a kind of server such as `mysql`.",
             parse=_objectives,
         ),
     ] = {}

@@ -39,6 +39,11 @@ def place_of_text(file: Path, text: str) -> str:
     return str(file)
 
 
+def place_of_key(file: Path, *keys: str) -> str:
+    """Returns the file and the line of a key, for a mistake that shows only after the settings have been read."""
+    return KeyPath(file, decode_text(file.read_bytes()), keys).place
+
+
 class KeyPath(Struct, frozen=True):
     """A key of a settings file, for messages. ``text`` is that of the whole file."""
 

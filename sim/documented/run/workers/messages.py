@@ -15,6 +15,7 @@ from sim.documented.record import ScenarioResult
 from sim.documented.run.live_verdict import LiveVerdict
 from sim.engine.host_facts import Host
 from sim.errors import EXIT_BAD_INPUT, EXIT_PLATFORM_FAILED, BadInput, RigError, ServiceFailed, SimError
+from sim.scenario import LoadTargets
 from sim.stacks.server_rows import ServerRow, StartupSpan
 from sim.topology.plan.model import Plan
 
@@ -31,6 +32,7 @@ class Assignment:
     request: StackRequest
     history: Path
     group: str = ""
+    targets: LoadTargets = field(default_factory=LoadTargets)
 
     @property
     def stack(self) -> str:

@@ -181,7 +181,7 @@ class _Worker:
         if self.session is None:
             request, history = self.assignment.request, History(self.assignment.history)
             given = (request.file.topology, self.new.stack, request.clock, request.seed, history, command.origin_s)
-            self.session = StackSession(ScenarioRunner(*given, resets=True), self.send)
+            self.session = StackSession(ScenarioRunner(*given, resets=True, targets=self.assignment.targets), self.send)
             self.session.start_metering(os.getppid())
         step = tuple(replace(self.table[name], parameters=given) for name, given in command.scenarios.items())
         try:
