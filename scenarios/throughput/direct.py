@@ -1,10 +1,9 @@
-"""Loads a single server at a fixed rate: a warm-up, the measurement, and a control while the server is paused."""
+"""The parts of a load on a single server: its connections, its generator, and a control while it is paused."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
-from dataclasses import replace
 from typing import Generic, Protocol, TypeVar
 
 from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP
@@ -12,18 +11,16 @@ from sim.errors import SimError
 from sim.faults.pause import Pause
 from sim.load.direct import DirectLoad, Worker
 from sim.load.open_loop import Segment
+from sim.load.stages import GRACE_S
 from sim.load.timed_actions import TimedAction
 from sim.scenario import ScenarioContext
 
 from .checks.direct import MEASURED_S
-from .recording import record
 from .shop_load import inject_until_closed
 
 WARM_UP_S = 2.0
 CONTROL_S = 4.0
 STALL_S = 1.0
-_LONGER_WHEN_REPEATED = 4
-"""Other work on the machine spoils many seconds, so seven steady ones in a row take longer to come."""
 
 
 class _Closing(Protocol):
@@ -55,25 +52,17 @@ class ReconnectingSession(Generic[Session]):
             session.close()
 
 
-def load_server(context: ScenarioContext, server: str, workers: Sequence[Worker], segments: Sequence[Segment]) -> None:
-    """Run and record each segment. In the last one, the control, the server is paused for a while."""
-    engine = DirectLoad(workers, context.clock, context.rng, modelled=context.servers.modelled)
-    with ExitStack() as fault:
-        for segment in segments:
-            actions = stall_actions(context, fault, server) if segment.name == CONTROL else ()
-            record(context, engine.name, server, engine.play(in_attempt(segment, context.attempt), actions))
+def direct_load(context: ScenarioContext, workers: Sequence[Worker]) -> DirectLoad:
+    """A generator for a rising rate, which gives up on the backlog of an overload."""
+    return DirectLoad(workers, context.clock, context.rng, modelled=context.servers.modelled, grace_s=GRACE_S)
 
 
-def in_attempt(segment: Segment, attempt: int) -> Segment:
-    if attempt == 1 or segment.name in {WARM_UP, CONTROL}:
-        return segment
-    return replace(segment, duration_s=_LONGER_WHEN_REPEATED * segment.duration_s)
-
-
-def stall_actions(context: ScenarioContext, fault: ExitStack, server: str) -> tuple[TimedAction, ...]:
+def stall_actions(
+    context: ScenarioContext, fault: ExitStack, server: str, at_s: float = STALL_S
+) -> tuple[TimedAction, ...]:
     """The control: pause the server for :data:`STALL_S` during a segment. ``fault`` resumes it in any case."""
-    pause = TimedAction(STALL_S, lambda: inject_until_closed(fault, Pause(server), context))
-    return pause, TimedAction(2 * STALL_S, fault.close)
+    pause = TimedAction(at_s, lambda: inject_until_closed(fault, Pause(server), context))
+    return pause, TimedAction(at_s + STALL_S, fault.close)
 
 
 def usual_segments(rate_per_s: float, measured_s: float = MEASURED_S) -> tuple[Segment, ...]:

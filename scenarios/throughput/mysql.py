@@ -1,20 +1,27 @@
-"""Runs MySQL transactions like sysbench's ``oltp_read_write`` at a fixed rate, and measures throughput and latency."""
+"""Runs MySQL transactions like sysbench's ``oltp_read_write`` at a steady and then a rising rate."""
 
 from __future__ import annotations
 
 import random
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
 from sim.checks import operations as ops
+from sim.documented.objective_keys import first_key, server_keys
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocol import SqlSession
+from sim.support.settings.objectives import ANY
+from sim.topology.names import database_server_names
+from sim.topology.plan.model import ServerSpec
 
-from .checks.direct import MEASURED_S, judge_mysql
-from .direct import CONTROL_S, STALL_S, ReconnectingSession, load_server, usual_segments
+from .checks.servers import judge_mysql
+from .direct import ReconnectingSession
+from .measuring import STAGE_S, STEADY_S, announce, measure
+from .server_flow import server_flow
 
 RATE_PER_S = 45.0
 CONNECTIONS = 16
@@ -38,7 +45,29 @@ _Statements = Sequence[tuple[str, Sequence[Any]]]
 
 
 def run(context: ScenarioContext) -> None:
-    server = context.plan.of_kind("mysql")[0]
+    groups = _alike(context)
+    running = {server.name for server in context.plan.of_kind("mysql")}
+    named = [name for name in database_server_names(context.topology) if name in context.targets.objectives]
+    announce(context, [*(group[0].name for group in groups), *(name for name in named if name not in running)])
+    for server, *others in groups:
+        _load(context, server, tuple(other.name for other in others))
+
+
+def _alike(context: ScenarioContext) -> list[list[ServerSpec]]:
+    """Groups the servers by their limits and objective. Only the first of each group is measured."""
+    groups: dict[object, list[ServerSpec]] = {}
+    for server in context.plan.of_kind("mysql"):
+        state = context.control.state(server.name)
+        key = first_key(context.targets.objectives, _keys_of(server))
+        groups.setdefault((key, state.cpu_limit_cores, state.memory_limit_bytes), []).append(server)
+    return list(groups.values())
+
+
+def _keys_of(server: ServerSpec) -> tuple[str, ...]:
+    return server.name, server.kind, ANY
+
+
+def _load(context: ScenarioContext, server: ServerSpec, stands_for: tuple[str, ...]) -> None:
     facts = server.facts
     schema = facts["schema"]
     table = f"sim_oltp_{context.rng.getrandbits(32):08x}"
@@ -52,7 +81,8 @@ def run(context: ScenarioContext) -> None:
     try:
         kept[0].use(lambda session: session.transact(_prepared(table)))
         workers = [partial(_one, connection, table, context.rng.getrandbits(32)) for connection in kept]
-        load_server(context, server.name, workers, usual_segments(RATE_PER_S))
+        flow = server_flow(context, [server], workers, "transactions", RATE_PER_S)
+        measure(context, replace(flow, keys=_keys_of(server), stands_for=stands_for))
         _count(context, server.name, schema, table)
     finally:
         for connection in kept[1:]:
@@ -107,19 +137,13 @@ def _count(context: ScenarioContext, server: str, schema: str, table: str) -> No
 
 MYSQL = Scenario(
     name="throughput/mysql",
-    claim="A database sustains a minimum rate of transactions, 99 % within a second of their scheduled time, "
-    "none partly applied.",
+    claim="A database meets its objective for transactions, applies none partly, and is no slower than in an "
+    "earlier run.",
     section="5",
     needs=("mysql",),
     run=run,
     judge=judge_mysql,
     source="sysbench, oltp_read_write, with a transaction in one round trip; document, section 9 (alert above 1 s)",
-    parameters={
-        "rate_per_s": RATE_PER_S,
-        "connections": float(CONNECTIONS),
-        "rows": float(TABLE_ROWS),
-        "measured_s": MEASURED_S,
-        "control_s": CONTROL_S,
-        "stall_s": STALL_S,
-    },
+    parameters={"rate_per_s": RATE_PER_S, "connections": float(CONNECTIONS), "steady_s": STEADY_S, "stage_s": STAGE_S},
+    objective_keys=partial(server_keys, "mysql"),
 )

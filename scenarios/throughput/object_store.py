@@ -1,16 +1,18 @@
-"""Runs a mix of object store operations at a fixed rate, like warp's ``mixed`` benchmark."""
+"""Runs a mix of object store operations at a steady and then a rising rate, like warp's ``mixed`` benchmark."""
 
 from __future__ import annotations
 
 import random
 from functools import partial
 
+from sim.documented.objective_keys import server_keys
 from sim.errors import Refused
 from sim.scenario import Scenario, ScenarioContext
 from sim.servers.protocol import ObjectAnswer, ObjectStore
 
-from .checks.direct import OBJECT_STORE_MEASURED_S, judge_object_store
-from .direct import CONTROL_S, STALL_S, load_server, usual_segments
+from .checks.servers import judge_object_store
+from .measuring import STAGE_S, STEADY_S, announce, measure
+from .server_flow import server_flow
 
 RATE_PER_S = 25.0
 """The document names no rate. At its CPU limit of 200m the stand-in serves about 60 a second on two cores; a rate near
@@ -18,12 +20,14 @@ that would fail whenever the machine is a little slower."""
 CONNECTIONS = 6
 BODY_BYTES = 64 * 1024
 SHARES = {"GET": 60, "PUT": 30, "DELETE": 10}
-_POOL = 12
+_POOL = 4
 """Objects per connection."""
 
 
 def run(context: ScenarioContext) -> None:
     store = context.servers.object_store()
+    server = context.plan.server(store.name)
+    announce(context, [server.app])
     bucket = context.topology.object_store.buckets[0].name
     prefix = f"sim-load-{context.rng.getrandbits(48):012x}"
     body = random.Random(context.rng.getrandbits(32)).randbytes(BODY_BYTES)  # noqa: S311 - reproducible, not secret
@@ -33,7 +37,7 @@ def run(context: ScenarioContext) -> None:
             for key in pool:
                 _good("PUT", store.put(bucket, key, body))
         workers = [partial(_one, store, bucket, pool, body) for pool in pools]
-        load_server(context, store.name, workers, usual_segments(RATE_PER_S, OBJECT_STORE_MEASURED_S))
+        measure(context, server_flow(context, [server], workers, "operations", RATE_PER_S))
     finally:
         for pool in pools:
             for key in pool:
@@ -68,19 +72,13 @@ def _good(kind: str, answer: ObjectAnswer) -> None:
 
 OBJECT_STORE = Scenario(
     name="throughput/object-store",
-    claim="The object store sustains a minimum rate of reads, writes and deletes, 99 % within a second of their "
-    "scheduled time.",
+    claim="The object store meets its objective for reads, writes and deletes, and is no slower than in an "
+    "earlier run.",
     section="7",
     needs=("object-store",),
     run=run,
     judge=judge_object_store,
     source="minio/warp, mixed; document, section 9 (alert above 1 s)",
-    parameters={
-        "rate_per_s": RATE_PER_S,
-        "connections": float(CONNECTIONS),
-        "body_bytes": float(BODY_BYTES),
-        "measured_s": OBJECT_STORE_MEASURED_S,
-        "control_s": CONTROL_S,
-        "stall_s": STALL_S,
-    },
+    parameters={"rate_per_s": RATE_PER_S, "connections": float(CONNECTIONS), "steady_s": STEADY_S, "stage_s": STAGE_S},
+    objective_keys=partial(server_keys, "object-store"),
 )

@@ -1,72 +1,50 @@
-"""Loads Redis at a fixed rate, separately with one command per round trip and with pipelines, as speeds may differ."""
+"""Loads Redis with one write for each round trip, at its objective's rate and then at a rising one."""
 
 from __future__ import annotations
 
 from functools import partial
 
-from sim.checks.statistics.load_history import CONTROL, MEASURED, WARM_UP
-from sim.load.open_loop import Segment
+from sim.documented.objective_keys import server_keys
 from sim.scenario import Scenario, ScenarioContext
-from sim.servers.protocol import CacheServer, CacheSession
+from sim.servers.protocol import CacheSession
 
-from .checks.direct import MEASURED_S, PIPELINED, judge_redis
-from .direct import CONTROL_S, STALL_S, WARM_UP_S, ReconnectingSession, load_server
+from .checks.servers import judge_redis
+from .direct import ReconnectingSession
+from .measuring import STAGE_S, STEADY_S, announce, measure
+from .server_flow import server_flow
 
 RATE_PER_S = 100.0
-PIPELINE = 16
-CONNECTIONS = 4
+CONNECTIONS = 8
 
 
 def run(context: ScenarioContext) -> None:
     cache = context.servers.cache()
+    server = context.plan.server(cache.name)
+    announce(context, [server.app])
     prefix = f"sim-load:{context.rng.getrandbits(48):012x}"
-    kept = [ReconnectingSession(cache.session) for _ in range(CONNECTIONS)]
+    kept = {f"{prefix}:{number}": ReconnectingSession(cache.session) for number in range(CONNECTIONS)}
     try:
-        single = [partial(_one, connection, f"{prefix}:{n}", 1) for n, connection in enumerate(kept)]
-        many = [partial(_one, connection, f"{prefix}:{n}", PIPELINE) for n, connection in enumerate(kept)]
-        load_server(
-            context,
-            cache.name,
-            single,
-            (Segment(WARM_UP, RATE_PER_S, WARM_UP_S), Segment(MEASURED, RATE_PER_S, MEASURED_S)),
-        )
-        load_server(
-            context,
-            cache.name,
-            many,
-            (Segment(PIPELINED, RATE_PER_S, MEASURED_S), Segment(CONTROL, RATE_PER_S, CONTROL_S)),
-        )
+        workers = [partial(_one, connection, key) for key, connection in kept.items()]
+        measure(context, server_flow(context, [server], workers, "writes", RATE_PER_S))
     finally:
-        for connection in kept:
+        for connection in kept.values():
             connection.close()
-        _clear(cache, prefix)
+        cache.delete(*kept)
 
 
-def _one(connection: ReconnectingSession[CacheSession], prefix: str, commands: int, number: int) -> str:
-    values = {f"{prefix}:{key}": f"{number}.{key}" for key in range(commands)}
-    connection.use(lambda session: session.pipeline(values))
-    return f"pipeline of {commands}"
-
-
-def _clear(cache: CacheServer, prefix: str) -> None:
-    cache.delete(*(f"{prefix}:{n}:{key}" for n in range(CONNECTIONS) for key in range(PIPELINE)))
+def _one(connection: ReconnectingSession[CacheSession], key: str, number: int) -> str:
+    connection.use(lambda session: session.pipeline({key: str(number)}))
+    return "write"
 
 
 REDIS = Scenario(
     name="throughput/redis",
-    claim="Redis sustains a minimum rate of single and pipelined commands, 99 % within a second of their "
-    "scheduled time.",
+    claim="Redis meets its objective for writes, and is no slower than in an earlier run.",
     section="8",
     needs=("redis",),
     run=run,
     judge=judge_redis,
-    source="redis-benchmark -P; document, section 9 (alert above 1 s)",
-    parameters={
-        "rate_per_s": RATE_PER_S,
-        "pipeline": float(PIPELINE),
-        "connections": float(CONNECTIONS),
-        "measured_s": MEASURED_S,
-        "control_s": CONTROL_S,
-        "stall_s": STALL_S,
-    },
+    source="redis-benchmark; document, section 9 (alert above 1 s)",
+    parameters={"rate_per_s": RATE_PER_S, "connections": float(CONNECTIONS), "steady_s": STEADY_S, "stage_s": STAGE_S},
+    objective_keys=partial(server_keys, "redis"),
 )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 
@@ -47,13 +47,13 @@ def shoppers(
         yield engine
 
 
-def people_for(context: ScenarioContext, customers: int) -> People:
-    """Create the test data and sign in this many customers."""
+def people_for(context: ScenarioContext, customers: int, services: Container[str] | None = None) -> People:
+    """Create the test data, in these ``services`` or else in all, and sign in this many customers."""
     gateway = context.servers.gateway()
     shop_client = GatewayAdapter(gateway, context.clock, context.rng)
     email, password = context.administrator()
     # Only the data that the journeys read; customers are registered separately.
-    shop, _ = part_for(generate(_SHOP_SEED, _PRODUCTS), context.topology.services)
+    shop, _ = part_for(generate(_SHOP_SEED, _PRODUCTS), services or context.topology.services)
     shop = replace(shop, templates=(), customers=())
     fill(shop_client, email, password, shop, lambda *_: None)
     administrator = shop_client.signed_in(email, password)

@@ -1,4 +1,4 @@
-"""Load tests at fixed request rates: how much the platform can handle, and how fast it responds."""
+"""Load tests: how much the platform can handle, and how fast it responds."""
 
 from __future__ import annotations
 
@@ -7,8 +7,10 @@ from dataclasses import replace
 
 from sim.scenario import Capability, Scenario
 from sim.topology.model import Topology
+from sim.topology.programs import programs
 
 from ..declaring import needing
+from . import own_service
 from .autoscaling_live import AUTOSCALING_LIVE
 from .broker import BROKER
 from .broker_delivery import BROKER_DELIVERY
@@ -22,10 +24,15 @@ from .object_store import OBJECT_STORE
 from .redis import REDIS
 from .requests import REQUESTS
 
-# Single servers first, then the whole platform, and the test with a fault last. The results depend on the machine as
-# well, so no other scenario may run at the same time.
+
+def _as_load_test(scenario: Scenario) -> Scenario:
+    """Its results depend on the machine as well, so no other scenario may run at the same time."""
+    return replace(scenario, exclusive=True, load_test=True, capabilities=(Capability.USAGE, *scenario.capabilities))
+
+
+# Single servers first, then the whole platform, and the test with a fault last.
 SCENARIOS: tuple[Scenario, ...] = tuple(
-    replace(scenario, exclusive=True, load_test=True, capabilities=(Capability.USAGE, *scenario.capabilities))
+    _as_load_test(scenario)
     for scenario in (
         *needing((BROKER, BROKER_DELIVERY, MYSQL, OBJECT_STORE, REDIS), Capability.FAULTS),  # their controls pause them
         REQUESTS,
@@ -38,6 +45,7 @@ SCENARIOS: tuple[Scenario, ...] = tuple(
 )
 
 
-def added(topology: Topology, served: Collection[str]) -> tuple[Scenario, ...]:  # noqa: ARG001
+def added(topology: Topology, served: Collection[str]) -> tuple[Scenario, ...]:
     """The load tests of the services that acknowledge a journey's writes, by their keys."""
-    return ()
+    keys = (key for key in programs(topology) if key in served)
+    return tuple(_as_load_test(own_service.scenario(topology, key)) for key in keys)

@@ -14,11 +14,7 @@ RETRY_S = 0.02
 
 @dataclass(slots=True)
 class Progress:
-    """The progress of a running load, for scenarios. Times are on the scenario's clock.
-
-    Of publishers only: ``cpu_s``, known at the end, is the thread's CPU time; ``in_flight_max`` the largest number of
-    messages that waited for a confirm at the same time.
-    """
+    """The progress of a running load, for scenarios. Times are on the scenario's clock."""
 
     began_s: float
     stop: threading.Event = field(default_factory=threading.Event)
@@ -26,8 +22,6 @@ class Progress:
     skipped: int = 0
     confirmed_sent_s: list[float] = field(default_factory=list)
     failure: str = ""
-    cpu_s: float = 0.0
-    in_flight_max: int = 0
 
     def confirmed_since(self, t_s: float) -> int:
         """Messages sent at or after ``t_s`` and confirmed by now."""

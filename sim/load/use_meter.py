@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
 
@@ -95,6 +95,18 @@ class UseMeter:
                 oom_kills=alive[-1]["oom_kills"] - first["oom_kills"],
                 has_ended=self._readings[-1].pressures[index] is None,
             )
+
+    def cores_by_reading(self, workloads: Container[str]) -> list[float]:
+        """Returns the cores that these workloads used together, from each reading to the next."""
+        cores = []
+        for before, after in pairwise(self._readings):
+            used_s = 0.0
+            for metered, was, now in zip(self.containers, before.pressures, after.pressures, strict=True):
+                if was and now and metered.workload in workloads:
+                    used_s += now["cpu_s"] - was["cpu_s"]
+            if after.at_s > before.at_s:
+                cores.append(used_s / (after.at_s - before.at_s))
+        return cores
 
     def _first(self, duration_s: float) -> list[_Reading]:
         return [reading for reading in self._readings if reading.at_s <= self._readings[0].at_s + duration_s]

@@ -187,7 +187,7 @@ _ALTERATIONS: dict[str, list[tuple[Alteration, Status, str]]] = {
         (_with_fields("primary", target="mysql-cluster-1"), UNKNOWN, "stayed the primary"),
         (_with("direct-write", message="timed out"), UNKNOWN, "failed for another reason"),
     ],
-    "throughput/broker": [(_with("segment", due=0), UNKNOWN, "no message was due")],
+    "throughput/broker": [(_with("stored", messages=1), FAIL, "were confirmed, 1 were in the queue")],
     "throughput/requests": [
         (_with(ops.ASKED, "together", Outcome.FAILED, status=500), FAIL, "requests failed, significantly"),
     ],

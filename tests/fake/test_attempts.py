@@ -173,13 +173,3 @@ def test_a_journey_whose_step_timed_out_is_made_again_on_a_busy_machine_only(
     result = _result(run, [share] * 2)
     assert result.verdict is status, result.evidence
     assert result.reason.endswith("(2 attempts)") is (status is Status.PASS)
-
-
-def test_a_repeated_load_test_measures_for_longer_at_the_same_rate() -> None:
-    run = FakePlatformRun(SCENARIOS["throughput/mysql"])
-    runner = ScenarioRunner(topology(), run.platform, run.clock, 1, run.history, run.clock.now_s())
-    runner.run_one(run.scenario)
-    runner.run_again(run.scenario, 2, BUSY_WORDS)
-    segments = [line.detail for line in only(tuple(run.history), ops.SEGMENT)]
-    assert [segment["duration_s"] for segment in segments] == [2, 15, 4, 2, 60, 4]
-    assert {segment["rate_per_s"] for segment in segments} == {45}

@@ -97,7 +97,7 @@ def test_history_without_one_kind_of_observation_does_not_pass(name: str, runs: 
         assert run.judged(tuple(o for o in seen if o.op != op)).verdict is not Status.PASS, op
 
 
-@_every_scenario
+@pytest.mark.parametrize("name", [name for name, scenario in SCENARIOS.items() if not scenario.objective_keys])
 def test_overloaded_load_generator_is_unknown(name: str, runs: _Runs) -> None:
     """Above 80 % of a core, the generator itself may have caused the latency."""
     run = runs.of(name)

@@ -7,11 +7,11 @@ import itertools
 import pytest
 from sim.scenarios.throughput.table import SCENARIOS
 
-from sim.checks.operations import CONTROL_PUBLISH, PUBLISH, SEGMENT
+from sim.checks.operations import SEGMENT, STAGE, STORED
 from sim.verdict import Status
 from tests.fake.drill_rehearsal import Sabotage, judged, run
 from tests.memory.platform import FakePlatform
-from tests.memory.servers.rabbitmq.fake.streams import FakePipeline
+from tests.memory.servers.rabbitmq.fake.publisher import FakePublisher
 
 _SCENARIO = SCENARIOS[0]
 
@@ -20,12 +20,11 @@ def test_scenario_passes_when_all_segments_ran_and_the_control_shows_its_stall()
     drill = run(_SCENARIO)
     result = drill.result
     assert result.verdict is Status.PASS, (result.reason, result.evidence)
-    assert [o.detail["name"] for o in drill.of(SEGMENT)] == ["warm-up", "measured", "control"]
-    assert {o.detail["engine"] for o in drill.of(SEGMENT)} == {"pipeline"}
-    assert result.numbers["samples"] == len(drill.of(PUBLISH)) >= 299
+    assert [o.detail["name"] for o in drill.of(SEGMENT)][:4] == ["warm-up", "control", "measured", "climb"]
+    assert drill.of(STORED)[0].detail["confirmed"] > result.numbers["samples"]
     assert result.numbers["control_max_ms"] >= 900
     assert not [name for name in drill.platform.broker.queues if name.startswith("sim.")]
-    for op in (PUBLISH, SEGMENT, "fault", CONTROL_PUBLISH):
+    for op in (STAGE, SEGMENT, "fault", STORED):
         assert judged(_SCENARIO, [o for o in drill.observations if o.op != op]).verdict is Status.UNKNOWN, op
 
 
@@ -56,15 +55,15 @@ def test_broker_without_majority_fails_and_control_without_stall_is_unknown(
 
 def test_publisher_that_crashes_is_unknown(monkeypatch: pytest.MonkeyPatch) -> None:
     """Every message before the crash was confirmed, but the load was not steady."""
-    send = FakePipeline.send
+    send = FakePublisher.publish
     sent = itertools.count(1)
 
-    def send_until_crash(self: FakePipeline, *args: object, **words: object) -> None:
-        if next(sent) > 200:
+    def send_until_crash(self: FakePublisher, *args: object, **words: object) -> object:
+        if next(sent) > 40:
             raise OSError("no more memory")
-        send(self, *args, **words)  # type: ignore[arg-type]
+        return send(self, *args, **words)  # type: ignore[arg-type]
 
-    monkeypatch.setattr(FakePipeline, "send", send_until_crash)
+    monkeypatch.setattr(FakePublisher, "publish", send_until_crash)
     result = run(_SCENARIO).result
     assert result.verdict is Status.UNKNOWN, result.reason
     assert any("no more memory" in line for line in result.evidence), result.evidence

@@ -1,4 +1,4 @@
-"""Checks a measured segment of open-loop load: whether the rate was reached, and the latency of each operation.
+"""Checks ``throughput/broker`` in reports up to 0.7, which sent one fixed rate and recorded each message.
 
 Operations: ``publish``, one per message of the measured segment, ``t_s`` when it was answered and ``intended_s`` when
 it was due; ``segment``, how the generator performed in each; ``fault``, the control's stall, with ``control-publish``
@@ -8,7 +8,7 @@ was due, so that all waiting time is included.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
@@ -48,7 +48,7 @@ def judge_throughput(evidence: Evidence) -> Verdict:
         _check_latency(publishes, findings)
     if WARM_UP not in segments:
         findings.inconclusive.append("no warm-up is on record: the measurement may include start-up effects")
-    _check_stored(seen, segments.values(), findings)
+    check_stored(seen, sum(_number(o.detail, "confirmed") for o in segments.values()), findings)
     check_stall(seen, max(latencies_s(only(seen, ops.CONTROL_PUBLISH)), default=0.0), findings, digits=3)
     return findings.verdict(_pass_reason)
 
@@ -138,9 +138,8 @@ def _span_s(publishes: Sequence[Observation]) -> tuple[float, float]:
     return min(publish.detail["intended_s"] for publish in publishes), max(publish.t_s for publish in publishes)
 
 
-def _check_stored(seen: Sequence[Observation], segments: Iterable[Observation], findings: Findings) -> None:
+def check_stored(seen: Sequence[Observation], confirmed: float, findings: Findings) -> None:
     """Checks that every confirmed message is in the queue. Nothing consumes from it, so none may be missing."""
-    confirmed = sum(_number(o.detail, "confirmed") for o in segments)
     counted = next((o for o in only(seen, ops.STORED) if o.outcome is Outcome.OK), None)
     if counted is None:
         findings.inconclusive.append("the messages in the queue were not counted, so the confirms are not verified")

@@ -1,4 +1,4 @@
-"""Verdicts on single servers under load at a fixed rate, with the metrics of the usual benchmark for each kind."""
+"""Verdicts on single servers at one fixed rate: the delivery of messages, and the others in reports up to 0.7."""
 
 from __future__ import annotations
 
@@ -28,15 +28,20 @@ OBJECT_STORE_MEASURED_S = 25.0
 
 
 def judge_mysql(evidence: Evidence) -> Verdict:
-    """FAIL also when a transaction was only partly applied: there are too few or too many rows."""
     findings = Findings.of(evidence)
     _check(evidence, (MEASURED,), findings)
-    counted = next((o for o in only(evidence.observations, ops.ROWS) if o.outcome is Outcome.OK), None)
-    if counted is None:
-        findings.inconclusive.append("the rows were not counted: nothing shows that every transaction was atomic")
-    elif counted.detail.get("rows") != counted.detail.get("wanted"):
-        findings.data_fault(f"{counted.detail.get('rows')} rows, expected {counted.detail.get('wanted')}")
+    check_rows(evidence, findings)
     return findings.verdict(_pass_reason("transactions"))
+
+
+def check_rows(evidence: Evidence, findings: Findings) -> None:
+    """A transaction that was only partly applied leaves too few or too many rows."""
+    counts = only(evidence.observations, ops.ROWS)
+    if not counts or any(count.outcome is not Outcome.OK for count in counts):
+        findings.inconclusive.append("the rows were not counted: nothing shows that every transaction was atomic")
+    for count in counts:
+        if count.detail.get("rows") != count.detail.get("wanted"):
+            findings.data_fault(f"{count.detail.get('rows')} rows, expected {count.detail.get('wanted')}")
 
 
 def judge_broker_delivery(evidence: Evidence) -> Verdict:

@@ -6,6 +6,7 @@ import random
 from collections.abc import Sequence
 
 from sim.checks.operations import PUBLISH
+from sim.checks.statistics.load_history import MEASURED, loads
 from sim.checks.statistics.percentiles import percentile
 from sim.checks.statistics.ratios import Ratio, block_ratio
 from sim.documented.checks.judging import grouped
@@ -34,8 +35,11 @@ def ratio_within(before: Repeat, after: Repeat, scenario: str, metric: str, rng:
 def _latencies_by_second(repeat: Repeat, scenario: str) -> list[list[float]]:
     if not repeat.history.is_file():
         return []
+    observations = last_attempt(grouped(repeat.history, [scenario])[scenario])
+    if measured := loads(observations).get(MEASURED):
+        return [second.latencies.ordered_s() for second in measured.seconds if second.latencies.count]
     blocks: dict[int, list[float]] = {}
-    for o in only(last_attempt(grouped(repeat.history, [scenario])[scenario]), PUBLISH):
+    for o in only(observations, PUBLISH):  # the broker's messages, in reports up to 0.7
         due_s = o.detail.get("intended_s")
         if o.outcome is Outcome.OK and isinstance(due_s, int | float):
             blocks.setdefault(int(due_s), []).append(o.t_s - due_s)

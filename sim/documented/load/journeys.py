@@ -8,7 +8,7 @@ They follow what shops report: most visits only browse, one in fifteen buys, and
 from __future__ import annotations
 
 from collections.abc import Container, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from sim.errors import BadInput
 from sim.load.request import JourneyRequest
@@ -31,6 +31,15 @@ _FILL = JourneyRequest(
     think_s=1.5,
     good=(200, 409),  # 409: sold out, which is no error
     body={"quantity": 1},
+)
+_CHECK_OUT = JourneyRequest(
+    "check out",
+    "POST",
+    "/api/orders/checkout",
+    think_s=1.0,
+    good=(201, 409),
+    body={"address_id": "{address_id}"},
+    headers={"Idempotency-Key": "{mark}"},
 )
 _PHOTOGRAPH = b"\x89PNG\r\n\x1a\n" + bytes(range(256)) * 64
 
@@ -71,19 +80,13 @@ JOURNEYS: Mapping[str, Journey] = {
                     "fill the basket", "PUT", "/api/baskets/current/items/{sku}", good=(200, 409), body={"quantity": 1}
                 ),
                 JourneyRequest("addresses", "GET", "/api/addresses", think_s=1.0),
-                JourneyRequest(
-                    "check out",
-                    "POST",
-                    "/api/orders/checkout",
-                    think_s=1.0,
-                    good=(201, 409),
-                    body={"address_id": "{address_id}"},
-                    headers={"Idempotency-Key": "{mark}"},
-                ),
+                _CHECK_OUT,
                 JourneyRequest("orders", "GET", "/api/orders?limit=5", think_s=1.0),
             ),
             signed_in=True,
         ),
+        # Its pause is short, so that a stage of two seconds has as many checkouts as baskets.
+        Journey("purchase", (replace(_FILL, think_s=0.0), replace(_CHECK_OUT, think_s=0.1)), signed_in=True),
         Journey(
             "ticket",
             (

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import threading
-import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -95,13 +94,11 @@ def pipelining(context: ScenarioContext, pipeline: Pipeline, spec: PublishSpec) 
 
 
 def _publish(context: ScenarioContext, pipeline: Pipeline, spec: PublishSpec, progress: Progress) -> None:
-    began_cpu_s = time.thread_time()
     try:
         _in_flight(context, pipeline, spec, progress)
     except Exception as error:  # noqa: BLE001 - any error that ends a publisher must be in the history
         progress.failure = f"{type(error).__name__}: {error}"
     finally:
-        progress.cpu_s = time.thread_time() - began_cpu_s
         context.record(
             LOAD,
             spec.queue,
@@ -138,7 +135,6 @@ def _in_flight(context: ScenarioContext, pipeline: Pipeline, spec: PublishSpec, 
                     persistent=spec.persistent,
                     timeout_s=spec.timeout_s,
                 )
-            progress.in_flight_max = max(progress.in_flight_max, pipeline.in_flight)
             # Record results while the broker processes the messages just sent, so that recording does not slow the
             # load.
             _settle(context, spec, progress, sent, settled, now_s=known_s)

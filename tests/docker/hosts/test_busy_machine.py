@@ -68,7 +68,7 @@ def test_a_slow_server_fails_on_a_quiet_machine(stack: DocumentedStack, tmp_path
     with _slowed(stack):
         result = _measured(tmp_path)
     assert result["verdict"] == "FAIL", result["evidence"]
-    assert any("the 99th percentile is above 1000 ms" in line for line in result["evidence"])
+    assert any("missed its objective of 1000 ms" in line for line in result["evidence"])
 
 
 def test_a_slow_server_is_undecided_after_three_attempts_beside_busy_loops(
