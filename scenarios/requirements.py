@@ -82,7 +82,7 @@ REQUIREMENTS: Mapping[str, tuple[Requirement, ...]] = {
     "throughput/broker-loss": (_MAJORITY, *services(*_CHECKOUT)),
     "throughput/autoscaling-live": services("auth", "products"),
     "throughput/capacity-model": services(*_CHECKOUT),
-    "throughput/checkouts": services(*_CHECKOUT, "websites"),
+    "throughput/checkouts": services(*_CHECKOUT),
     "throughput/gateway": services(*_CHECKOUT),
     "throughput/knee": services(*_CHECKOUT),
     "observability/logs-request": services("products"),
