@@ -27,6 +27,7 @@ from sim.documented.report.failed_requests import failure_views
 from sim.documented.report.overview import tiles
 from sim.documented.report.own_services import service_answers
 from sim.documented.report.pages import PAGES
+from sim.documented.report.rates import rate_rows
 from sim.documented.report.resets import resets
 from sim.documented.report.summary import (
     SUBJECT_WORDS,
@@ -57,7 +58,7 @@ from sim.verdict import Fidelity, Status
 _SHOWN = frozenset(
     {*isolation.OPS, *operations.SERIES, ops.ARRIVAL, ops.FAULT, *leadership.OPS}
     | {ops.SEGMENT, ops.INTERVAL, ops.CORES, ops.SYNC, ops.LEVEL, ops.LIMITS, ops.REST, ops.MACHINE}
-    | {ops.RESET, ops.FAILED_REQUESTS, ops.SIGNALS}
+    | {ops.RESET, ops.FAILED_REQUESTS, ops.SIGNALS, ops.LOAD_FLOW, ops.STAGE, ops.CONTENTION}
 )
 _EVIDENCE_LINES = 40
 _NUMBERS_SHOWN = 12
@@ -95,9 +96,11 @@ def render_html(
     seen = _by_scenario(record, observations)
     between, failures = resets(seen.pop(ops.RESET)), failure_views(seen.pop(ops.FAILED_REQUESTS))
     bad_title = "What failed" if count(record).failed else "What is UNKNOWN"
+    rates = rate_rows(record.scenarios)
     sections = [
         ("unsettled", "What is not settled", bool(unsettled.accepting_lines(record))),
         ("unshown", bad_title, bool(bad)),
+        ("rates", "Rates", bool(rates)),
         ("changes", "What must change", bool(by_damage)),
         ("logs", "Logs", bool(logs)),
         *((f"group-{anchor(name)}", name.capitalize(), True) for name in groups),
@@ -123,6 +126,7 @@ def render_html(
         tally=count(record),
         is_corrected=is_corrected(record),
         corrections_text=corrections_text,
+        rates=rates,
         services=service_answers(record) if len(record.scenarios) > _HEADLINES else (),
         answers=answers(record) if len(record.scenarios) > _HEADLINES else (),
         changes=by_damage,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from sim.documented.record import ScenarioResult
+from sim.documented.report.rates import held_text
 from sim.report.labels import duration_text, number_text
 from sim.verdict import Status
 
@@ -12,7 +13,13 @@ def key_number(result: ScenarioResult) -> str:
 
     Also empty for UNKNOWN: "0 lost" without evidence would read like a pass.
     """
-    return "" if result.verdict is Status.UNKNOWN else _key_number(result)
+    if result.verdict is Status.UNKNOWN:
+        return ""
+    if result.rates:
+        capacities = [rate.capacity for rate in result.rates if rate.capacity]
+        lowest = min(capacities, key=lambda capacity: capacity.held_per_s, default=None)
+        return f"held {held_text(lowest)}" if lowest and lowest.held_per_s else ""
+    return _key_number(result)
 
 
 def _key_number(result: ScenarioResult) -> str:

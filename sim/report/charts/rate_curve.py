@@ -30,7 +30,7 @@ class RateCurve:
     objective: Objective | None
 
 
-def rate_curve(curve: RateCurve) -> Markup:
+def rate_curve(curve: RateCurve, unit: str = "requests") -> Markup:
     stages = curve.stages
     rates = ticks(stages[-1].rate_per_s * 1.02, 8)
     objective_ms = curve.objective.p99_ms if curve.objective else 0.0
@@ -46,7 +46,7 @@ def rate_curve(curve: RateCurve) -> Markup:
     parts = [
         *panel.axes(_LEFT, _RIGHT),
         *(text(x(rate), _ROWS[1] + 18, number_text(rate), "tick", "middle") for rate in rates),
-        text(_RIGHT, _ROWS[1] + 36, "requests a second, offered", "tick", "end"),
+        text(_RIGHT, _ROWS[1] + 36, f"{unit} a second, offered", "tick", "end"),
         path("M" + "L".join(f"{at_x:.1f} {at_y:.1f}" for at_x, at_y in points), "curve due"),
     ]
     if objective_ms:

@@ -4,13 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from sim.checks.attempts import contention_of
 from sim.checks.operations import FAULT
 from sim.checks.statistics import load_history
 from sim.checks.statistics.load_steps import Promise, climb
+from sim.documented.checks.flow_history import FlowHistory, flows_in
+from sim.documented.checks.rate_wording import capacity_text
+from sim.documented.comparison.earlier_run import capacity_of
 from sim.documented.report.charts import latency, load_cpu, load_data, load_steps, load_timeline
 from sim.documented.report.charts.chart import Chart
 from sim.history import Observation
 from sim.report.charts import operations
+from sim.report.charts.rate_curve import RateCurve, rate_curve
 
 _FEWEST = 20
 
@@ -21,7 +26,9 @@ def load_charts(observations: Sequence[Observation], promise: Promise) -> tuple[
     seconds = load_data.seconds(segments.values())
     if not seconds:
         return ()
-    drawn: list[Chart] = []
+    drawn = [
+        _curve_of(flow) for flow in flows_in(observations, contention_of(observations)).values() if len(flow.stages) > 1
+    ]
     climbed = climb(segments, promise)
     if len(climbed.steps) > 1:
         drawn.append(
@@ -71,3 +78,12 @@ def load_charts(observations: Sequence[Observation], promise: Promise) -> tuple[
             )
         )
     return tuple(drawn)
+
+
+def _curve_of(flow: FlowHistory) -> Chart:
+    terms = flow.terms
+    summary = f"It {capacity_text(capacity_of(flow))}. A filled dot is a rate that did not hold."
+    stages = tuple(sorted(flow.stages, key=lambda stage: stage.rate_per_s))
+    picture = rate_curve(RateCurve(terms.name, summary, stages, terms.objective), terms.unit)
+    legend = (("curve due", "99th percentile"), ("bound", "objective"))
+    return Chart(f"Rising rate of {terms.label}", picture, summary, legend)
