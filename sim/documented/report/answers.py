@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from sim.documented.checks.closing import counts, verdict_of
 from sim.documented.record import ContradictionRow, Record, ScenarioResult
+from sim.documented.report.rates import rates_summary
 from sim.documented.report.summary import in_memory, on_users_cluster
 from sim.documented.report.unsettled import open_skips
 from sim.report.labels import duration_text, number_text
@@ -129,6 +130,8 @@ def _downtime_s(result: ScenarioResult) -> float:
 
 def _throughput(results: _Results) -> tuple[str, list[str]]:
     """Gives the first rate that held for each server, and for the shop before them."""
+    if any(result.rates for result in results):
+        return rates_summary(results)
     figures: dict[str, str] = {}
     for result in sorted(results, key=lambda result: _server_name(result) != _SHOP):
         numbers = result.numbers

@@ -21,6 +21,7 @@ from sim.documented.report.answers import answers, answers_everything, changes
 from sim.documented.report.key_number import key_number
 from sim.documented.report.last_screen import STATUS_STYLES, answer_lines, change_lines, packed, service_lines
 from sim.documented.report.own_services import service_answers
+from sim.documented.report.rates import rate_lines, rate_rows
 from sim.documented.report.summary import (
     KNOWN,
     SUBJECT_WORDS,
@@ -102,6 +103,7 @@ def print_record(
         if not result.cause or result is causes[result.cause][0]:  # the others would say the same
             _line(console, Text())
             _detail(console, record, result, result.evidence)
+    _print_rates(console, record)
     _print_summary(console, record)
     _print_unsettled(console, record)
     _verdict(console, record, report)
@@ -154,6 +156,13 @@ def _print_legend(console: Console, record: Record) -> None:
         _line(console, Text(f"Servers: {', '.join(f'{mark} {name}' for mark, name in marks.items())}", style="dim"))
     if subjects := [f"{_SUBJECT_MARKS[subject]} {SUBJECT_WORDS[subject]}" for subject in by_subject(record)]:
         _listed(console, "About:", subjects)
+
+
+def _print_rates(console: Console, record: Record) -> None:
+    if rows := rate_rows(record.scenarios):
+        _line(console, Text())
+        for line in rate_lines(rows):
+            _wrapped(console, Text(_fit(console, line.text), style=line.style), indent=line.indent)
 
 
 def _print_summary(console: Console, record: Record) -> None:
