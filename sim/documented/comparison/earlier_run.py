@@ -2,7 +2,7 @@
 
 There is one run on each side, hours or weeks apart. The intervals cover only the noise within each, so the change that
 counts is far larger than that of ``sim compare``. Noise only ever slows a flow down. So each side is taken without its
-worst second, and of repeated measurements the best counts. The machine's own speed varies by a third from minute to
+worst second, and of repeated measurements the best counts. The machine's own speed varies by a third or more by the
 minute, and the load generator's CPU time follows it, so the earlier figures are scaled by that.
 """
 
@@ -95,7 +95,7 @@ def steady_shifts(flow: FlowHistory) -> list[Shift]:
     if before is None or best is None:
         return []
     sent, now = best
-    drift = _machine_drift(before, now)
+    drift = _drift_of(flow)
     least_change = LEAST_CHANGE_OF_A_JOURNEY if flow.terms.is_journey else LEAST_CHANGE
     shifts = [Shift(_shift_of(LATENCY, before.latency_ms, now.latency_ms, drift, least_change), sent)]
     if min(*before.cpu_ms, *now.cpu_ms) >= _LEAST_CPU_MS:
@@ -103,11 +103,13 @@ def steady_shifts(flow: FlowHistory) -> list[Shift]:
     return shifts
 
 
-def _machine_drift(before: SteadyFigures, now: SteadyFigures) -> float:
+def _drift_of(flow: FlowHistory) -> float:
     """By how much the machine has become slower, as the generator's own CPU time shows."""
-    if not before.generator_cpu_ms or not now.generator_cpu_ms:
+    before = flow.terms.earlier.steady if flow.terms.earlier else None
+    best = best_steady(flow, before.rate_per_s) if before else None
+    if before is None or best is None or not before.generator_cpu_ms or not best[1].generator_cpu_ms:
         return 1.0
-    return max(_LEAST_DRIFT, now.generator_cpu_ms / before.generator_cpu_ms)
+    return max(_LEAST_DRIFT, best[1].generator_cpu_ms / before.generator_cpu_ms)
 
 
 def capacity_shift(flow: FlowHistory) -> Shift | None:
@@ -118,8 +120,9 @@ def capacity_shift(flow: FlowHistory) -> Shift | None:
     now = capacity_of(flow)
     if now.is_lower_bound or not now.carried_per_s:
         return None
-    ratio = before.carried_per_s / now.carried_per_s
-    lower = min(ratio, before.held_per_s / (_COLLAPSE * now.carried_per_s))
+    carried_per_s = now.carried_per_s * _drift_of(flow)
+    ratio = before.carried_per_s / carried_per_s
+    lower = min(ratio, before.held_per_s / (_COLLAPSE * carried_per_s))
     call = call_of(Ratio(ratio, lower, ratio), LEAST_CHANGE, MUST_SEE)
     if call is Call.IMPROVEMENT and before.is_lower_bound:
         return None

@@ -21,6 +21,13 @@ def healthy() -> Verdict:
     return judged(history_of(Server()))
 
 
+def _with_generator(history: Sequence[Observation], cores: float) -> list[Observation]:
+    return [
+        replace(line, detail={**line.detail, "cpu_share": cores}) if line.op == ops.SEGMENT else line
+        for line in history
+    ]
+
+
 def _calls(verdict: Verdict) -> dict[str, str]:
     return {shift.figure: shift.call for shift in verdict.rates[0].changes}
 
@@ -164,15 +171,16 @@ def test_a_journey_is_worse_from_a_smaller_change_of_its_latency(healthy: Verdic
 def test_the_generators_cpu_time_tells_the_machines_speed(
     generator_factor: float, wait_s: float, status: Status
 ) -> None:
-    def with_generator(history: Sequence[Observation], cores: float) -> list[Observation]:
-        return [
-            replace(line, detail={**line.detail, "cpu_share": cores}) if line.op == ops.SEGMENT else line
-            for line in history
-        ]
-
-    earlier = judged(with_generator(history_of(Server()), 0.1))
+    earlier = judged(_with_generator(history_of(Server()), 0.1))
     history = history_of(Server(wait_s=lambda _: wait_s), earlier=earlier, is_journey=True)
-    assert judged(with_generator(history, 0.1 * generator_factor)).status is status
+    assert judged(_with_generator(history, 0.1 * generator_factor)).status is status
+
+
+def test_a_slower_machine_explains_a_lower_rate_at_the_same_cpu_limit() -> None:
+    earlier = judged(_with_generator(history_of(Server()), 0.1))
+    history = history_of(Server(cpu_s=0.004), earlier=earlier)
+    assert _calls(judged(_with_generator(history, 0.1)))["carried_per_s"] == "regression"
+    assert judged(_with_generator(history, 0.2)).status is Status.PASS
 
 
 def test_a_generator_that_fills_a_core_is_the_limit_although_the_server_idles() -> None:
