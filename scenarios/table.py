@@ -79,7 +79,11 @@ def _table(
 
     ``served``: the services that acknowledge a journey's writes themselves.
     """
-    found = [*SCENARIOS.values(), *contract.added(topology), *throughput.added(topology, served)]
+    found = [
+        *SCENARIOS.values(),
+        *contract.added(topology),
+        *throughput.added(topology, {key: called[key] for key in served}),
+    ]
     for key in under_test:
         found.append(service_isolation.scenario(topology, key, called.get(key, ())))
         found.append(service_failover.scenario(topology, key, called.get(key)))

@@ -16,6 +16,7 @@ from sim.documented.load.mix import ShopMix
 from sim.documented.load.shop_engine import ShopEngine
 from sim.history import Outcome
 from sim.scenario import Scenario, ScenarioContext
+from sim.topology.programs import contract_services
 
 from .checks.capacity_model import TOLERANCE, judge_capacity_model
 from .knee import STANDARD, Ladder
@@ -75,7 +76,7 @@ def capacity_model(ladder: Ladder = STANDARD, mix: ShopMix | None = None, load: 
 
 def _record_visits(context: ScenarioContext, given: ShopMix | None) -> None:
     """Record the average visit of the request mix: its number of requests and the pauses between them."""
-    mix = given.shares if given else supported(MIX, context.topology.services)
+    mix = given.shares if given else supported(MIX, contract_services(context.topology))
     whole = sum(mix.values())
     asks = {name: (given.journeys if given else JOURNEYS)[name].asks for name in mix}
     context.record(

@@ -134,8 +134,8 @@ def rate_for(latencies_s: Sequence[float]) -> float:
     return next((rate_per_s for rate_per_s in RATES_PER_S if 2 * rate_per_s * mean_s <= 1), RATES_PER_S[-1])
 
 
-def scenario(topology: Topology, key: str) -> Scenario:
-    """The load test of the gateway or the service with that key."""
+def scenario(topology: Topology, key: str, called: Sequence[str]) -> Scenario:
+    """The load test of the gateway or the service with that key. ``called``: the services that its journeys call."""
     program = programs(topology)[key]
     needs: tuple[ServerKind, ...] = ("gateway", "service")
     return Scenario(
@@ -145,11 +145,11 @@ def scenario(topology: Topology, key: str) -> Scenario:
         needs=needs,
         run=partial(_run, key),
         judge=judge_rates,
-        about=Subject.YOURS if program.image or program.build else Subject.STAND_IN,
+        about=Subject.STAND_IN,
         needs_reset_after=True,
         source="document, section 9 (alert above 1 s); wrk2 on coordinated omission",
         parameters={"steady_s": STEADY_S, "stage_s": STAGE_S},
         expected_duration_s=_EXPECTED_S,
-        requires=() if key == GATEWAY_KEY else services(key),
+        requires=services(*(one for one in topology.services if one in {key, *called})),
         objective_keys=partial(service_keys, key),
     )

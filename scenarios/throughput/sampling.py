@@ -20,6 +20,7 @@ from sim.scenario import HostLoad, ScenarioContext, Usage
 from sim.servers.exposition import total
 from sim.services.contract.queues import requests_queue
 from sim.topology.plan.model import ServerSpec
+from sim.topology.programs import contract_services
 
 _PARALLEL_READS = 8
 _FEWEST_READINGS = 2
@@ -71,7 +72,7 @@ class Sampler:
         for server in self.context.plan.servers:
             self._write_cores(step, server, (before, after), seconds)
         self._write_host(step, before.host, after.host, seconds)
-        for key, service in self.context.topology.services.items():
+        for key, service in contract_services(self.context.topology).items():
             self._write_handling(step, key, service.name, (before, after))
 
     def _counters(self) -> _Counters:
@@ -83,7 +84,7 @@ class Sampler:
 
     def _gauges(self) -> None:
         context = self.context
-        services = [s.name for s in context.plan.of_kind("service")]
+        services = [s.name for s in context.plan.of_kind("service") if s.keeps_contract]
         pages = self._each(services, lambda pod: context.servers.service(pod).metrics().body.decode(errors="replace"))
         for pod, page in pages.items():
             app = context.plan.server(pod).app
@@ -92,7 +93,7 @@ class Sampler:
                 page, "service_database_connections", state="in use"
             )
         broker = context.servers.broker()
-        queues = [requests_queue(service.name) for service in context.topology.services.values()]
+        queues = [requests_queue(service.name) for service in contract_services(context.topology).values()]
         self.depths = self._each(queues, lambda queue: int((broker.queue(queue) or {}).get("messages", 0)))
 
     def _each(self, names: list[str], ask: Callable[[str], Any]) -> dict[str, Any]:

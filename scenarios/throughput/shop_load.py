@@ -19,6 +19,7 @@ from sim.documented.seeding.shop import part_for
 from sim.errors import Unreachable
 from sim.faults.fault import Fault
 from sim.scenario import ScenarioContext
+from sim.topology.programs import contract_services
 
 _PRODUCTS = 12
 _SHOP_SEED = 1
@@ -35,7 +36,7 @@ def shoppers(
     ``mix`` is journey → share; journeys that need a missing service are left out. Without ``people``, the customers are
     created here.
     """
-    mix = supported(mix, context.topology.services)
+    mix = supported(mix, contract_services(context.topology))
     people = people or people_for(context, customers_needed(mix, peak_per_s))
     gateway = context.servers.gateway()
     seed = f"{context.rng.getrandbits(64):016x}"
@@ -53,7 +54,7 @@ def people_for(context: ScenarioContext, customers: int, services: Container[str
     shop_client = GatewayAdapter(gateway, context.clock, context.rng)
     email, password = context.administrator()
     # Only the data that the journeys read; customers are registered separately.
-    shop, _ = part_for(generate(_SHOP_SEED, _PRODUCTS), services or context.topology.services)
+    shop, _ = part_for(generate(_SHOP_SEED, _PRODUCTS), services or contract_services(context.topology))
     shop = replace(shop, templates=(), customers=())
     fill(shop_client, email, password, shop, lambda *_: None)
     administrator = shop_client.signed_in(email, password)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from sim.scenario import Capability, Scenario
@@ -45,7 +45,7 @@ SCENARIOS: tuple[Scenario, ...] = tuple(
 )
 
 
-def added(topology: Topology, served: Collection[str]) -> tuple[Scenario, ...]:
-    """The load tests of the services that acknowledge a journey's writes, by their keys."""
+def added(topology: Topology, served: Mapping[str, Sequence[str]]) -> tuple[Scenario, ...]:
+    """The load tests of the services that acknowledge a journey's writes, each with the services that this calls."""
     keys = (key for key in programs(topology) if key in served)
-    return tuple(_as_load_test(own_service.scenario(topology, key)) for key in keys)
+    return tuple(_as_load_test(own_service.scenario(topology, key, served[key])) for key in keys)

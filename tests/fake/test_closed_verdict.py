@@ -161,7 +161,7 @@ def test_an_own_service_leaves_open_only_what_calls_it_and_no_journey_replaces()
     [
         *("isolation/tokens-roles", "isolation/routes-internal", "alerts/crash-loop", "observability/tracing-delay"),
         *("observability/boards", "failover/shop-gateway", "secrets/environment", "secrets/sync", "limits/services"),
-        "throughput/checkouts",
+        *("throughput/checkouts", "throughput/gateway", "throughput/knee", "throughput/broker-loss"),
     ],
 )
 def test_a_scenario_runs_beside_services_that_it_need_not_call(name: str) -> None:

@@ -34,6 +34,8 @@ _STORES_AFTERWARDS = """\
 _READS_ORDERS = """\
         rescue(fn () => new \\PDO('mysql:host=orders-service-mysql', 'orders', '', [\\PDO::ATTR_TIMEOUT => 1]));
 """
+_TAKES_LONGER = "usleep((int) (2e6 * (microtime(true) - $_SERVER['REQUEST_TIME_FLOAT'])));"
+"""Twice as long again as the request has taken so far."""
 _DEFECTS = {
     "answers-503": (_CONTROLLER, _STORES, "abort(503);\n", _FAILOVER, "answered 503"),
     "acknowledges-first": (_CONTROLLER, _STORES, _STORES_AFTERWARDS, _FAILOVER, "acknowledged writes are lost"),
@@ -99,6 +101,24 @@ def test_a_defect_fails_and_names_the_service(laravel: Project, defect: str) -> 
         _put(laravel, path, healthy)
     assert reason.startswith("products-service")
     assert words in reason
+
+
+@pytest.mark.alone
+def test_a_service_that_has_become_three_times_slower_fails_against_the_earlier_run(laravel: Project) -> None:
+    scenario, healthy = "throughput/service-products", (EXAMPLE / _CONTROLLER).read_text()
+    _run(laravel, scenario, 0)
+    against = f"{scenario} --against {(laravel.folder / 'reports/latest').resolve()}"
+    _run(laravel, against, 0)
+    _put(
+        laravel,
+        _CONTROLLER,
+        healthy.replace("        return new JsonResponse(", f"{_TAKES_LONGER}return new JsonResponse("),
+    )
+    try:
+        reason = _run(laravel, against, 1)[scenario]["reason"]
+    finally:
+        _put(laravel, _CONTROLLER, healthy)
+    assert reason.startswith("products-service")
 
 
 def test_without_a_read_the_writes_are_counted_in_the_table_and_the_bucket(laravel: Project) -> None:
