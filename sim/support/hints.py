@@ -8,6 +8,7 @@ import shlex
 STACK_COMMANDS = (
     *("status", "logs", "env", "shell", "restart", "reset", "seed", "load", "alerts", "trace", "dashboard", "dev"),
     *("backup", "restore", "down", "snapshot save", "policy denied", "fault list", "fault inject", "fault heal"),
+    "capacity --calibrate",
 )
 """Those that act on a stack that is up."""
 _COMMAND = re.compile(rf"\bsim (?:{'|'.join(STACK_COMMANDS)})\b(?![^,;()\n]*--(?:stack|url|help)\b)")

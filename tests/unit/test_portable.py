@@ -16,6 +16,7 @@ _ROOT = Path(__file__).parents[2]
 _IN_CONTAINERS = re.compile(r"/(on_host|in_pod|services)/|program\.py|packet_delay\.py")
 _OF_LINUX = re.compile(r"^/(proc|sys)(/|$)")
 _EXCEPTIONS = {
+    "sim/faults/sockets.py": "names the files for a command in a pod's network namespace",
     "sim/clock.py": "does without",
     "sim/engine/doctor/apparmor.py": "does without",
     "sim/stacks/saved/snapshot_file.py": "only with O_TMPFILE",

@@ -65,7 +65,8 @@ def test_the_table_has_every_command_that_acts_on_a_running_stack() -> None:
             yield words
 
     starting_their_own = {"run", "cluster", "drill", "verify"}
-    assert {" ".join(words) for words in leaves([]) if words[0] not in starting_their_own} == set(STACK_COMMANDS)
+    in_the_table = {command.partition(" --")[0] for command in STACK_COMMANDS}
+    assert {" ".join(words) for words in leaves([]) if words[0] not in starting_their_own} == in_the_table
 
 
 @pytest.mark.parametrize(

@@ -50,8 +50,6 @@ ONLY_DOCUMENTED = {
     "Alertmanager.storage_bytes": _SIZE,
     "Bucket.owner": "is checked against the service that names the bucket",
     "Topology.schema_version": "is checked when the file is read",
-    "DrillWrite": "is read while the drill runs",
-    "ServiceDrill": "is read while the drill runs",
     "Topology.kubernetes": "is prose",
 }
 

@@ -194,7 +194,8 @@ def test_the_calls_that_a_replaced_service_breaks_are_a_deviation() -> None:
     assert any("baskets-service, orders-service" in one.what for one in PLAN.departures)
 
 
-def test_scenarios_that_need_the_contract_are_left_out_with_the_reason() -> None:
+def test_scenarios_that_need_the_contract_are_left_out_with_the_reason(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(EXAMPLE)  # for its journey
     kinds = available_kinds(LARAVEL, "development")
     kept, left_out = applicable(list(scenarios_for(LARAVEL).values()), LARAVEL, "development", kinds)
     reasons = {one.name: one.reason for one in left_out}
