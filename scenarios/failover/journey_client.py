@@ -16,7 +16,7 @@ from sim.history import Outcome
 from sim.load.journeys.answers import JourneyResponse
 from sim.load.journeys.counters import Found, ReadCounter
 from sim.load.journeys.session import JourneySession
-from sim.load.journeys.trial import Baseline, NotAcknowledgedError, NotArrivedError, try_journey
+from sim.load.journeys.trial import CHECK_REQUESTS, Baseline, NotAcknowledgedError, NotArrivedError, try_journey
 from sim.load.journeys.writes import JourneyWrites
 from sim.scenario import ScenarioContext
 from sim.servers.protocols.http_protocol import HttpReply
@@ -28,6 +28,8 @@ from .checks.own_service import JOURNEY, READ, SETTLE_S, WRITE, Fate
 
 RATE_PER_S = 10.0
 _WRITERS = 3
+_CHECK_REQUESTS = "Correct that request in sim.toml. With sim up and --stack NAME, the next attempt takes seconds."
+"""In place of the advice that names the options of ``sim verify``."""
 _GONE = frozenset({HTTPStatus.NOT_FOUND, HTTPStatus.GONE})
 _LOGGED_OUT = frozenset({HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN})
 _PROMISES = frozenset({HTTPStatus.CREATED, HTTPStatus.ACCEPTED})
@@ -65,7 +67,8 @@ class JourneyClient:
             )
         except SimError as error:
             outcome = Outcome.FAILED if self._is_services_fault(error) else Outcome.INDETERMINATE
-            words = {"message": error.what.rstrip("."), "evidence": error.evidence, "advice": error.next_step}
+            advice = _CHECK_REQUESTS if error.next_step == CHECK_REQUESTS else error.next_step
+            words = {"message": error.what.rstrip("."), "evidence": error.evidence, "advice": advice}
             self._record_trial(outcome, are_lost=self._are_lost(error), **words)
             return False
         self._record_trial(

@@ -32,7 +32,7 @@ _MAX_MISSED_READS = 60
 _UTILISATION = 0.8
 _MIN_RATE_PER_S = 0.05
 _CHECK_ANSWER = "If that answer is a refusal, add a login to its setup or correct the write. Otherwise give it a read."
-_CHECK_REQUESTS = "Correct that request in sim.toml. Try it again in seconds with --drills none --keep --reuse."
+CHECK_REQUESTS = "Correct that request in sim.toml. Try it again in seconds with --drills none --keep --reuse."
 
 
 class NotAcknowledgedError(RigError):
@@ -177,16 +177,16 @@ def _send_first_writes(session: JourneySession, write: Callable[[], bool], setup
         elif setup_failures and not session.last_failure_status:  # the write may only lack what the setup gives it
             first, *others = setup_failures
             raise NotAcknowledgedError(
-                first, evidence="\n".join([*others, session.last_failure]), next_step=_CHECK_REQUESTS
+                first, evidence="\n".join([*others, session.last_failure]), next_step=CHECK_REQUESTS
             )
         else:
             raise NotAcknowledgedError(
-                session.last_failure, evidence="\n".join(setup_failures), next_step=_CHECK_REQUESTS
+                session.last_failure, evidence="\n".join(setup_failures), next_step=CHECK_REQUESTS
             )
     session.acknowledgement = Acknowledgement.shared_by(answers)
     descriptions = list(dict.fromkeys(session.browser.describe(journey.write, answer) for answer in answers))
     if session.acknowledgement is None:
-        raise RigError("its writes are not answered alike", evidence="\n".join(descriptions), next_step=_CHECK_REQUESTS)
+        raise RigError("its writes are not answered alike", evidence="\n".join(descriptions), next_step=CHECK_REQUESTS)
     return "\n".join([*setup_failures, descriptions[0]])
 
 
@@ -370,7 +370,7 @@ class _Arrivals:
             next_step = "Check its worker, or give it a read." if has_workers else _CHECK_ANSWER
             return NotArrivedError(what, evidence="\n".join(evidence), next_step=next_step)
         what = f"its read shows {first_writes} {_times(self.counts.get(None, ()))}"
-        return NotArrivedError(what, evidence="\n".join(evidence), next_step=_CHECK_REQUESTS)
+        return NotArrivedError(what, evidence="\n".join(evidence), next_step=CHECK_REQUESTS)
 
 
 def _times(counts: Sequence[int]) -> str:
