@@ -35,6 +35,8 @@ _LOWEST_RATE_PER_S = 1 / STAGE_S
 _BACKLOGS_S = 2.5
 """Once the backlogs of its overloads have taken so long, a climb does not narrow the gap any further."""
 _STALL_AT_S = 0.15
+_CONTROL_REQUESTS_PER_S = 25.0
+"""Two requests may be two slots apart. At this rate one is due within the first tenth of the stall, and shows it."""
 _JUMP_RANGE = (1.5, 8.0)
 _BEYOND_LIMIT = 1.15
 _BELOW_CARRIED = 0.9
@@ -120,9 +122,13 @@ class _Measurement:
         """The control follows, and opens the connections that only a backlog needs."""
         self.runner.send(WARM_UP, rate_per_s, WARM_UP_S)
         if self.terms.has_control:
+            usual_per_s = self.flow.usual_rate_per_s
+            control_per_s = max(usual_per_s, _CONTROL_REQUESTS_PER_S / self.flow.requests_per_operation)
             with ExitStack() as fault:
                 stall = stall_actions(self.context, fault, self.flow.paused, _STALL_AT_S)
-                self.runner.send(CONTROL, self.flow.usual_rate_per_s, STALL_S + 2 * _STALL_AT_S, stall)
+                self.runner.send(CONTROL, control_per_s, STALL_S + 2 * _STALL_AT_S, stall)
+            if control_per_s > usual_per_s:  # the events of that burst would delay the first measured second
+                self.runner.send(WARM_UP, rate_per_s, WARM_UP_S)
         self.flow.await_queues()
 
     def _steady_s(self, rate_per_s: float) -> int:

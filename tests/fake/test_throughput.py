@@ -11,9 +11,12 @@ from sim.scenarios.throughput import autoscaling_live
 from sim.scenarios.throughput import table as throughput
 from sim.scenarios.throughput.broker_loss import broker_loss
 from sim.scenarios.throughput.capacity_model import capacity_model
+from sim.scenarios.throughput.checks.stall_control import STALL_SHARE
+from sim.scenarios.throughput.direct import STALL_S
 from sim.scenarios.throughput.knee import Ladder, knee
 
 from sim.checks.operations import ORDER_COUNT
+from sim.checks.statistics.load_history import CONTROL, loads
 from sim.documented.checks.judging import judge
 from sim.documented.run.scenario_runner import ScenarioRunner
 from sim.scenario import Evidence, Scenario
@@ -64,6 +67,12 @@ def test_scenario_passes_on_a_conformant_platform(name: str, runs: _Runs) -> Non
     assert result.verdict is Status.PASS, (result.reason, result.evidence)
     assert result.numbers
     assert has_orders(run.platform) <= run.scenario.needs_reset_after
+
+
+def test_the_checkouts_control_has_a_request_in_the_first_tenth_of_any_stall(runs: _Runs) -> None:
+    """Otherwise the seed decides whether its slowest answer shows enough of the stall."""
+    control = loads(runs.of("throughput/checkouts").observations)[CONTROL]
+    assert 2 / control.rate_per_s < (1 - STALL_SHARE) * STALL_S
 
 
 @_every_scenario
