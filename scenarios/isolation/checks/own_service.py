@@ -35,7 +35,7 @@ def judge_own_service(key: str, evidence: Evidence) -> Verdict:
             findings.inconclusive.append(f"{program.name} acknowledged no write of the journey {journey.target}")
     has_servers = program.keeps_contract or program.queues or (isinstance(program, Service) and program.database)
     # Its own servers are the control: a watch that has not seen those may have missed any other.
-    if has_servers and journeys and not attempts:
+    if has_servers and not attempts:
         findings.inconclusive.append(f"no connection of {program.name} was seen, not even to its own servers")
     during = "its start and its journeys" if journeys else "its start; it has no journey"
     return findings.verdict(

@@ -57,6 +57,12 @@ def test_missing_evidence_is_unknown(missing: str) -> None:
     assert _judged(*(one for one in _HEALTHY if one.op != missing)).status is Status.UNKNOWN
 
 
+def test_without_a_journey_its_own_servers_must_be_seen_all_the_same() -> None:
+    restart, own_database = _HEALTHY[:2], _HEALTHY[-1]
+    assert _judged(*restart).status is Status.UNKNOWN
+    assert _judged(*restart, own_database).status is Status.PASS
+
+
 def test_no_evidence_is_unknown() -> None:
     assert _judged().status is Status.UNKNOWN
 
