@@ -77,6 +77,8 @@ def lasting_peers(context: ScenarioContext, server: str, port: int) -> list[str]
 def _connections(context: ScenarioContext, server: str) -> set[tuple[str, str, int]]:
     """The pod's own end, and the peer's IPv4 address and port. Some runtimes use IPv6 sockets for those."""
     _, output = context.control.in_network(server, ("cat", "/proc/net/tcp", "/proc/net/tcp6"))
+    if "local_address" not in output:  # not the exit code: a kernel without IPv6 lacks the second file
+        raise RigError(f"The sockets of {server} could not be listed.", evidence=output[-300:], next_step="sim doctor")
     connections = set()
     for line in output.splitlines():
         columns = line.split()
