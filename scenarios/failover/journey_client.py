@@ -9,7 +9,8 @@ from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from typing import Any, Self
 
-from sim.documented.journeys.site import open_session
+from sim.documented.journeys.hosts import Hosts
+from sim.documented.journeys.site import open_session, stores_of
 from sim.documented.load.probing import RepeatedRequest
 from sim.errors import SimError
 from sim.history import Outcome
@@ -93,7 +94,10 @@ class JourneyClient:
         if not isinstance(error, NotArrivedError) or error.are_queued or error.places or self.journey.read is None:
             return False
         has_promised = session.acknowledgement is not None and session.acknowledgement.status in _PROMISES
-        return has_promised and not session.browser.site.search_failures
+        # Where sim has searched no server, a mistake in the read explains it as well.
+        service = Hosts(self.context.topology).destination_of(self.journey.write.url).service
+        is_searched = bool(stores_of(self.context, service)) and not session.browser.site.search_failures
+        return has_promised and is_searched
 
     def _record_trial(self, outcome: Outcome, **detail: Any) -> None:
         texts = {name: GATE.redact(value) for name, value in detail.items() if isinstance(value, str)}
