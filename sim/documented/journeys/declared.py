@@ -92,12 +92,11 @@ def _users_journeys(topology: Topology) -> list[ServiceJourney]:
 
 def _of_settings(topology: Topology, project: Project) -> Iterator[ServiceJourney]:
     hosts = Hosts(topology)
-    is_for_manifests = bool(project.verify or project.deployments) and not project.topology
     for journey in project.journeys:
         try:
             _require_known_names(journey, hosts)
         except UnknownNameError as error:
-            if is_for_manifests:
+            if project.is_for_manifests:
                 continue
             place = place_of_text(project.file, error.written) if project.file else "journeys"
             raise BadInput(f"{place}: journey {journey.name!r}: {error.what}.", next_step=error.next_step) from None

@@ -31,8 +31,7 @@ def objectives_for(
     """
     if not project.objectives or project.file is None:
         return {}
-    is_for_manifests = bool(project.verify or project.deployments) and not project.topology
-    known = [*(measurable_keys if is_for_manifests else known_keys)(topology), ANY]
+    known = [*(measurable_keys if project.is_for_manifests else known_keys)(topology), ANY]
     of_environments = {main_namespace(topology, name) for name in topology.environments}
     namespaces = {"", *of_environments, *(namespace.name for namespace in topology.namespaces)}
     elsewhere = of_environments - {main_namespace(topology, environment)}
@@ -43,7 +42,7 @@ def objectives_for(
         names_something = name in known and namespace in namespaces
         if names_something and namespace not in elsewhere:
             objectives[name] = project.objectives[key]
-        elif names_something or is_for_manifests:
+        elif names_something or project.is_for_manifests:
             left_out.append(key)
         else:
             raise BadInput(
@@ -52,7 +51,7 @@ def objectives_for(
                 next_step=suggested(name, known),
             )
     if left_out:
-        about = "your manifests" if is_for_manifests else "another environment"
+        about = "your manifests" if project.is_for_manifests else "another environment"
         say(f"objectives left out, since they are about {about}: {some(left_out)}")
     return objectives
 

@@ -220,6 +220,11 @@ class Project(Struct, frozen=True):
         ),
     ] = ()
 
+    @property
+    def is_for_manifests(self) -> bool:
+        """Whether its journeys and objectives may name what only its manifests have."""
+        return bool(self.verify or self.deployments) and not self.topology
+
     def target_of(self, deployment: str) -> TargetSettings | None:
         """The deployment's own target, else that of the project."""
         named = self.deployments.get(deployment)
