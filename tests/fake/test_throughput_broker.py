@@ -20,7 +20,8 @@ def test_scenario_passes_when_all_segments_ran_and_the_control_shows_its_stall()
     drill = run(_SCENARIO)
     result = drill.result
     assert result.verdict is Status.PASS, (result.reason, result.evidence)
-    assert [o.detail["name"] for o in drill.of(SEGMENT)][:4] == ["warm-up", "control", "measured", "climb"]
+    # The control sends faster than the modelled broker's usual rate, so a second warm-up follows it.
+    assert [o.detail["name"] for o in drill.of(SEGMENT)][:5] == ["warm-up", "control", "warm-up-2", "measured", "climb"]
     assert drill.of(STORED)[0].detail["confirmed"] > result.numbers["samples"]
     assert result.numbers["control_max_ms"] >= 900
     assert not [name for name in drill.platform.broker.queues if name.startswith("sim.")]
