@@ -195,13 +195,21 @@ def replacing_arguments(replacements: Iterable[VolumeReplacement], kept: Iterabl
 
 
 def parse_containers(node: str, output: str) -> Iterator[RuntimeContainer]:
-    """Raises Unreachable if one has ended between the three lists: to skip one that still runs would spoil a copy."""
-    states, specs, mount_table = (json.loads(line) for line in output.splitlines() if line.startswith("["))
+    """Raises Unreachable if one lacks its files: to skip one that runs would spoil a copy.
+
+    The kernel may leave out a line of a mount table that changes while it is read.
+    """
+    specs, mount_table, states = (json.loads(line) for line in output.splitlines() if line.startswith("["))
     by_id: dict[str, Object] = {spec["id"]: spec for spec in specs}
     layers = dict(re.findall(r"/(\w+)/rootfs overlay .*upperdir=([^,\s]+)", "\n".join(mount_table)))
     for state in (state for state in states if state["status"] != "stopped"):
         if state["id"] not in by_id or state["id"] not in layers:
-            raise Unreachable(f"The files of a container on {node} were not found.", evidence=state["id"])
+            lacking = "root file system" if state["id"] in by_id else "spec"
+            raise Unreachable(
+                f"The files of a container on {node} were not found.",
+                evidence=f"{state['id']} is {state['status']}, and has no {lacking}",
+                next_step="try it again",
+            )
         spec = by_id[state["id"]]
         if name := spec["annotations"].get(f"{_OF_THE_RUNTIME}container-name"):  # a pod's sandbox has none
             volumes = (mount for mount in spec["mounts"] if _IMAGE_VOLUME.fullmatch(mount.get("source", "")))

@@ -13,20 +13,23 @@ runtime() { crun --root /run/containerd/runc/k8s.io "$@"; }
 # What a killed sim has begun may still be at work, so whatever changes a directory takes this lock first.
 lock() { exec 9> $CHECKPOINTS.lock && flock "$@" 9; }
 
-# Prints the runtime's containers, their mounts, and the node's mount table, each as a line of JSON.
-# "crun list" would fail for all if one is just being created or deleted. One that has a state has a whole spec.
+# TASK...: prints the state of each that has one. "crun list" would fail for all if one is just being created or deleted.
+states_of() {
+  local task
+  for task; do runtime state "${task##*/}" 2> /dev/null || true; done
+}
+
+# Prints the specs of the runtime's containers, the node's mount table, and their states, each as a line of JSON.
+# Only those count that had a state before, and so a whole spec. The states are read again at the end: a container that
+# has not stopped by then had its files all along, however many others came and went.
 verb_list() {
-  local task states='' state specs=()
-  for task in "$TASKS"/*; do
-    if state=$(runtime state "${task##*/}" 2> /dev/null); then
-      states+=$state
-      specs+=("$task/config.json")
-    fi
-  done
-  jq -sc . <<< "$states"
-  { jq -c '{id: (input_filename | split("/")[-2]), annotations, mounts}' /dev/null "${specs[@]}" 2> /dev/null || true; } |
-    jq -sc .
+  local ids
+  mapfile -t ids < <(states_of "$TASKS"/* | jq -r .id)
+  local tasks=("${ids[@]/#/$TASKS/}")
+  { jq -c '{id: (input_filename | split("/")[-2]), annotations, mounts}' /dev/null "${tasks[@]/%//config.json}" \
+    2> /dev/null || true; } | jq -sc .
   { grep -F " $TASKS/" /proc/mounts || true; } | jq -Rsc 'split("\n")'
+  states_of "${tasks[@]}" | jq -sc .
 }
 
 # SIGNAL ID...: the freezer of cgroups v1 would keep the node from being removed.

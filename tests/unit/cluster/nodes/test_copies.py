@@ -17,7 +17,7 @@ _MOUNT = "overlay /run/tasks/a1/rootfs overlay rw,lowerdir=/image,upperdir=/uppe
 
 
 def _parsed(status, specs, mounts):
-    lists = [{"id": "a1", "status": status, "pid": 7}], specs, mounts
+    lists = specs, mounts, [{"id": "a1", "status": status, "pid": 7}]
     return list(parse_containers("node-1", "\n".join(map(json.dumps, lists))))
 
 
@@ -29,5 +29,6 @@ def test_a_container_has_its_layer_and_its_images_volumes():
 @pytest.mark.parametrize(("specs", "mounts"), [([], [_MOUNT]), ([_SPEC], [])])
 def test_only_a_container_that_has_stopped_may_lack_its_files(specs, mounts):
     assert _parsed("stopped", specs, mounts) == []
-    with pytest.raises(Unreachable):
+    with pytest.raises(Unreachable) as raised:
         _parsed("running", specs, mounts)
+    assert raised.value.evidence == f"a1 is running, and has no {'root file system' if specs else 'spec'}"
