@@ -9,7 +9,7 @@ TYPE_CHECKING = (
     False  # Instead of typing.TYPE_CHECKING: importing typing would slow the start of every service container.
 )
 if TYPE_CHECKING:
-    from sim.testing.platform import platform as platform
+    from sim.testing.linked_platform import platform as platform
 
 __version__ = "0.7.0"
 
@@ -19,4 +19,4 @@ def __getattr__(name: str) -> object:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     from importlib import import_module  # noqa: PLC0415 - importing sim loads nothing
 
-    return import_module("sim.testing.platform").platform
+    return import_module("sim.testing.linked_platform").platform

@@ -14,7 +14,8 @@ import pytest
 from sim.errors import BadInput, SimError
 from sim.testing import CAVEAT, RESETS, RESTART
 from sim.testing.link import outside_of_tests
-from sim.testing.platform import NO_RESTART, LinkedPlatform, Platform
+from sim.testing.linked_platform import LinkedPlatform
+from sim.testing.platform import NO_RESTART, Platform
 
 _AFTER_A_QUICK_RESET = (
     "A test failed after a quick reset, which leaves the applications their memory. To restart them,"

@@ -14,8 +14,9 @@ from sim.testing import accounts
 from sim.testing.answers import CommandResult, Connection, Writes
 from sim.testing.faults import ActiveFault, Faults
 from sim.testing.hooks import pytest_sim_migrate
+from sim.testing.linked_platform import platform
 from sim.testing.marks import OPTIONS
-from sim.testing.platform import Platform, Service, platform
+from sim.testing.platform import Platform, Service
 
 FIXTURES: dict[str, type] = {"sim_platform": Platform, "sim_service": Service, "sim_faults": Faults}
 RESULTS: tuple[type, ...] = (

@@ -20,7 +20,8 @@ from sim.cli.docs import pages
 from sim.scenario import Evidence, ScenarioContext
 from sim.scenarios import SCENARIOS
 from sim.testing.faults import Faults
-from sim.testing.platform import Platform, Service, platform
+from sim.testing.linked_platform import platform
+from sim.testing.platform import Platform, Service
 from sim.verify.checks.rules import rules_by_name
 from sim.verify.drills.table import DRILLS
 

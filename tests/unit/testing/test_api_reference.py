@@ -10,7 +10,8 @@ import pytest
 
 from sim.testing import accounts, answers, plugin
 from sim.testing.faults import Faults, LinkedFaults
-from sim.testing.platform import LinkedPlatform, Platform, platform
+from sim.testing.linked_platform import LinkedPlatform, platform
+from sim.testing.platform import Platform
 from tests.manual.python_api import FIXTURES, RESULTS
 
 _PAGE = (Path(__file__).parents[3] / "docs/reference/python-api.md").read_text(encoding="utf-8")

@@ -11,7 +11,7 @@ import pytest
 from sim.errors import BadInput, RigError
 from sim.testing.answers import Connection
 from sim.testing.link import AgentLink
-from sim.testing.platform import LinkedPlatform
+from sim.testing.linked_platform import LinkedPlatform
 
 _PLATFORM = LinkedPlatform(AgentLink("no agent is needed", {}), "stack", ())
 _QUICKLY = {"rate_per_s": 200, "timeout_s": 1, "settle_s": 0.01}
