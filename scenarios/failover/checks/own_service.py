@@ -127,6 +127,7 @@ def _report_failed_trial(findings: Findings, journey: _Journey) -> None:
         findings.notes += filter(None, [detail.get("advice")])
     elif detail.get("are_lost"):
         findings.data_fault(f"{line}, and none of its servers has them: the acknowledged writes are lost")
+        findings.notes.append("If it stores the id hashed or encrypted, no search finds it: check the journey's read.")
     elif len(refused) == len(journey.writes) > 0:
         findings.requests_failed(line, refused)
     else:
