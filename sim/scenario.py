@@ -57,6 +57,8 @@ class EarlierRun:
     run_id: str
     cpus: int
     rates: Mapping[str, tuple[RateResult, ...]]
+    undecided: tuple[str, ...] = ()
+    """The scenarios that were UNKNOWN there, so that their figures are no measure."""
 
 
 @dataclass(frozen=True, slots=True)

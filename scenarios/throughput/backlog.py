@@ -6,7 +6,9 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
+from sim.checks import operations as ops
 from sim.errors import SimError
+from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.support.waiting import poll
 
@@ -41,10 +43,16 @@ class QueueWatch:
         left = poll(self._waiting, clock, deadline_s=_DRAIN_DEADLINE_S, satisfied=lambda left: not left, poll_s=_POLL_S)
         waited_s = clock.now_s() - began_s
         if is_first_call and left >= working > 0:
-            self.queues = [queue for queue in self.queues if not self._waiting_in(queue)]
+            self._leave_out_unconsumed()
         if not working:
             return 0.0
         return waited_s * working / (working - left) if left < working else _WAKE_DEADLINE_S + waited_s
+
+    def _leave_out_unconsumed(self) -> None:
+        unconsumed = [queue for queue in self.queues if self._waiting_in(queue)]
+        for queue in unconsumed:
+            self.context.record(ops.UNCONSUMED, queue, Outcome.OK)
+        self.queues = [queue for queue in self.queues if queue not in unconsumed]
 
     def _waiting(self) -> int:
         return sum(map(self._waiting_in, self.queues))

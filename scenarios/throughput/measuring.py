@@ -96,6 +96,7 @@ def _terms_of(context: ScenarioContext, flow: Flow, *, has_control: bool) -> Flo
         objective_key=key,
         against=targets.earlier.run_id if targets.earlier else "",
         earlier=_earlier_result(context, flow.name),
+        was_undecided=bool(targets.earlier and context.scenario in targets.earlier.undecided),
         other_machine=other_machine,
     )
 

@@ -334,6 +334,8 @@ SCRAPED = "scraped"
 """Prometheus' data about the gateway at the end, by service: ``requests``, average ``gateway_ms``."""
 LOAD_FLOW, STAGE = "load-flow", "stage"
 """What a load test at a rising rate sends, and each of its rates (:mod:`sim.documented.checks.flow_history`)."""
+UNCONSUMED = "unconsumed"
+"""A queue whose backlog a load test does not watch, since nothing took from it after the warm-up."""
 STORED, ROWS, CLOCK = "stored", "rows", "clock"
 LEVEL, MACHINE, MIX, LIMITS = "level", "machine", "mix", "limits"
 """The measurements for the capacity model (:mod:`sim.documented.capacity.demands`).

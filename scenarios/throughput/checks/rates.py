@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
+from sim.checks import operations as ops
 from sim.checks.climb.bottleneck import LimitingResource, bottleneck_in
 from sim.checks.climb.rates import MIN_ANSWERS, has_killed, meets, rounded
 from sim.checks.climb.wording import objective_text, stage_text
@@ -57,6 +58,9 @@ def judge_rates(evidence: Evidence, check_data: Callable[[Evidence, Findings], N
         reasons.append(check.pass_reason(results[-1]))
         prefix = "" if name == names[0] else f"{name}_"
         findings.numbers |= {f"{prefix}{key}": number for key, number in check.numbers(results[-1]).items()}
+    for line in evidence.observations:
+        if line.op == ops.UNCONSUMED:
+            findings.notes.append(f"nothing consumed the queue {line.target} after the warm-up, so it sets no limit")
     segments = loads(evidence.observations)
     if results and WARM_UP not in segments:
         findings.inconclusive.append("no warm-up is on record: the measurement may include start-up effects")
@@ -136,6 +140,10 @@ class _FlowCheck:
 
     def _check_changes(self, *, is_met: bool) -> tuple[FigureShift, ...]:
         terms, findings = self.flow.terms, self.findings
+        if terms.was_undecided:
+            findings.inconclusive.append(f"{terms.label} was not compared: it was UNKNOWN in {terms.against}")
+            findings.notes.append("name a run that has measured it, or make one without --against")
+            return ()
         if terms.earlier is None or terms.earlier.steady is None:
             findings.notes.append(f"{terms.label} was not compared: {terms.against} has no figures of it")
             return ()

@@ -54,6 +54,8 @@ class FlowTerms:
     against: str = ""
     earlier: RateResult | None = None
     """Its result in the run ``against``."""
+    was_undecided: bool = False
+    """That run has tried to measure it, and was UNKNOWN. A flow that it did not have is new, and cannot be worse."""
     other_machine: str = ""
     """How that run's machine differed from this one."""
 

@@ -108,7 +108,8 @@ def earlier_run(folder: Path, scenarios: Sequence[Scenario], runtime: str, envir
         )
     if missing := [name for name in names if name not in rates]:
         say(f"not compared, since {folder} has no figures of them: {some(missing)}")
-    return EarlierRun(record.run_id, cpus, rates)
+    undecided = tuple(one.name for one in record.scenarios if one.name in names and one.verdict is Status.UNKNOWN)
+    return EarlierRun(record.run_id, cpus, rates, undecided)
 
 
 def _record_in(folder: Path) -> Record:

@@ -20,7 +20,7 @@ from sim.load.direct import DirectLoad
 from sim.scenario import EarlierRun, Evidence, HostLoad, LoadTargets, ScenarioContext, ServerState, Usage
 from sim.support.contention import Contention, Period
 from sim.support.settings.objectives import Objective
-from sim.verdict import Verdict
+from sim.verdict import Status, Verdict
 from tests.fake.platform_rehearsal import topology
 
 SCENARIO = "throughput/db"
@@ -68,10 +68,10 @@ def history_of(
     server: Server, objective: Objective | None = None, earlier: Verdict | None = None, cpus: int = CPUS, **flow: Any
 ) -> tuple[Observation, ...]:
     """As its file has it. ``earlier`` is the verdict of the run to compare with, on a machine with ``cpus`` cores."""
-    targets = LoadTargets(
-        {"db": objective} if objective else {},
-        EarlierRun("yesterday", cpus, {SCENARIO: earlier.rates}) if earlier else None,
-    )
+    before = EarlierRun("yesterday", cpus, {SCENARIO: earlier.rates}) if earlier else None
+    if earlier and earlier.status is Status.UNKNOWN:
+        before = EarlierRun("yesterday", cpus, {}, undecided=(SCENARIO,))
+    targets = LoadTargets({"db": objective} if objective else {}, before)
     rng, history, unused = random.Random(1), History(), cast("Any", None)  # noqa: S311 - reproducible
     servers, control = cast("Any", SimpleNamespace(modelled=False)), cast("Any", server)
     context = ScenarioContext(

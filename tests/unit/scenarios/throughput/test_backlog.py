@@ -5,17 +5,20 @@ from __future__ import annotations
 from collections.abc import Callable
 from types import SimpleNamespace
 from typing import Any, cast
+from unittest.mock import Mock
 
 import pytest
 from sim.scenarios.throughput.backlog import QueueWatch
 
+from sim.checks.operations import UNCONSUMED
 from sim.clock import SteppedClock
+from sim.history import Outcome
 
 
 def _watch(waiting_at: Callable[[float], float]) -> QueueWatch:
     clock = SteppedClock()
     broker = SimpleNamespace(waiting=lambda _queue: max(0, round(waiting_at(clock.now_s()))))
-    context = SimpleNamespace(clock=clock, servers=SimpleNamespace(broker=lambda: broker))
+    context = SimpleNamespace(clock=clock, servers=SimpleNamespace(broker=lambda: broker), record=Mock())
     return QueueWatch(cast("Any", context), ["jobs"])
 
 
@@ -37,6 +40,7 @@ def test_a_queue_that_nobody_consumes_is_left_out_after_the_warm_up() -> None:
     watch = _watch(lambda _: 7)
     watch.await_empty()
     assert watch.await_empty() == 0.0
+    watch.context.record.assert_called_once_with(UNCONSUMED, "jobs", Outcome.OK)
 
 
 def test_a_consumer_that_stops_under_the_load_is_behind() -> None:
@@ -45,3 +49,4 @@ def test_a_consumer_that_stops_under_the_load_is_behind() -> None:
     watch.await_empty()
     waiting[0] = 7
     assert watch.await_empty() > 4
+    watch.context.record.assert_not_called()

@@ -223,6 +223,12 @@ def test_a_flow_without_earlier_figures_says_so(healthy: Verdict) -> None:
     assert "not compared with yesterday" in verdict.reason
 
 
+def test_a_flow_that_the_earlier_run_could_not_decide_is_not_passed_uncompared(healthy: Verdict) -> None:
+    verdict = judged(history_of(Server(), earlier=replace(healthy, status=Status.UNKNOWN)))
+    assert verdict.status is Status.UNKNOWN
+    assert "it was UNKNOWN in yesterday" in verdict.reason
+
+
 def test_a_server_is_compared_with_the_one_that_stood_for_it(healthy: Verdict) -> None:
     of_another = replace(healthy, rates=(replace(healthy.rates[0], name="other-db", stands_for=("db",)),))
     assert judged(history_of(Server(limit_cores=0.1), earlier=of_another)).status is Status.FAIL
