@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from sim.servers.discovered.login import Credentials
 from sim.servers.discovered.store import TopologySection
@@ -21,6 +22,31 @@ class Variable:
 
     text: str | None = field(repr=False)
     private: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class ComposeMount:
+    """What a service has at ``target``: the file or folder ``source``, a ``text``, or else an empty volume."""
+
+    target: str
+    source: Path | None = None
+    text: str | None = field(default=None, repr=False)
+    is_temporary: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class HowItRuns:
+    """What else it takes to run a Compose service. ``published``: by port of the host, the container's."""
+
+    mounts: tuple[ComposeMount, ...] = ()
+    published: Mapping[int, int] = field(default_factory=dict)
+    user: str = ""
+    working_dir: str = ""
+    health_check: tuple[str, ...] = field(default=(), repr=False)
+    powers: tuple[str, ...] = ()
+    """The keys with which it reaches beyond its container, such as ``privileged``."""
+    unread: tuple[str, ...] = ()
+    """Its keys and env files that sim has left out."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +78,7 @@ class PlatformPart:
     syncs: tuple[Sync, ...] = ()
     kind: TopologySection | None = None
     credentials: Credentials = field(default_factory=Credentials)
+    runs: HowItRuns = field(default_factory=HowItRuns)
 
     @property
     def label(self) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from io import StringIO
 from pathlib import Path
@@ -12,7 +12,8 @@ from pathlib import Path
 from dotenv import dotenv_values
 
 from sim.errors import BadInput
-from sim.manifests.compose.part import PlatformPart, Variable
+from sim.manifests.compose.mounts import mounts_of, powers_of
+from sim.manifests.compose.part import HowItRuns, PlatformPart, Variable
 from sim.manifests.discover.recognition import recognize
 from sim.manifests.read.values import entries, mapping
 from sim.servers.discovered.container import Container, Value
@@ -48,6 +49,10 @@ _NOT_TAKEN = (
     "tmpfs",
 )
 _MOST_VALUES = 200_000
+_CHANGE_HOW_IT_RUNS = ("extends", "volumes_from", "cap_add", "sysctls", "extra_hosts")
+
+EnvFiles = Callable[[Path], Mapping[str, str | None] | None]
+"""Returns the variables to take for an env file; None if it is not to be read."""
 
 
 def compose_file(path: Path) -> Path | None:
@@ -68,18 +73,26 @@ def compose_files(path: Path) -> list[Path]:
     return [file, *[override for override in overrides if override.is_file()][:1]] if file else []
 
 
-def read_compose(files: Sequence[Path], above: tuple[Path, ...] = ()) -> list[PlatformPart]:
-    """Later files override earlier ones. Those ``above`` include them. Raises BadInput for a file that is not YAML."""
+def read_compose(
+    files: Sequence[Path], above: tuple[Path, ...] = (), *, to_run_with: EnvFiles | None = None
+) -> list[PlatformPart]:
+    """Later files override earlier ones. Those ``above`` include them. Raises BadInput for a file that is not YAML.
+
+    For a draft, a value that may be secret stays as it is written. With ``to_run_with``, all are as Compose has them.
+    """
     services: Plain = {}
+    declared: Plain = {}
     sources: dict[str, str] = {}
     included: list[PlatformPart] = []
     for file in files:
         document = _document(file)
-        included += _included_parts(file, document, above)
-        own = mapping(mapping(_with_merge_keys(document.data)).get("services"))
+        included += _included_parts(file, document, above, to_run_with)
+        whole = mapping(_with_merge_keys(document.data))
+        own = mapping(whole.get("services"))
         services = merged(services, {name: _with_mappings(mapping(service)) for name, service in own.items()})
+        declared = merged(declared, {key: whole[key] for key in ("configs", "secrets") if key in whole})
         sources = {name: f"{file.name}:{document.position(('services', name)).key.line}" for name in own} | sources
-    reader = _Reader(files[0].absolute().parent)
+    reader = _Reader(files[0].absolute().parent, mapping(declared), to_run_with)
     found = {name: mapping(service) for name, service in mapping(services).items()}
     inner = {part.name for part in included}
     found = {
@@ -103,7 +116,9 @@ def read_compose(files: Sequence[Path], above: tuple[Path, ...] = ()) -> list[Pl
     return [replace(part, runs_once=part.runs_once or part.name in awaited) for part in parts]
 
 
-def _included_parts(file: Path, document: MarkedDocument, above: tuple[Path, ...]) -> Iterator[PlatformPart]:
+def _included_parts(
+    file: Path, document: MarkedDocument, above: tuple[Path, ...], to_run_with: EnvFiles | None
+) -> Iterator[PlatformPart]:
     """Yields the parts of the included files. Each is a project of its own, with its own folder and ``.env``."""
     for entry in entries(mapping(document.data).get("include")):
         given = mapping(entry).get("path", entry)
@@ -114,7 +129,7 @@ def _included_parts(file: Path, document: MarkedDocument, above: tuple[Path, ...
             raise BadInput(
                 f"{file}: it includes {missing}, which does not exist.", next_step="name each file as a PATH"
             )
-        yield from read_compose(files, (*above, file.resolve()))
+        yield from read_compose(files, (*above, file.resolve()), to_run_with=to_run_with)
 
 
 def _document(file: Path) -> MarkedDocument:
@@ -153,9 +168,12 @@ def _pairs(given: Plain) -> dict[str, Plain]:
 class _Reader:
     """Turns Compose services into parts. ``folder`` is the project's: relative paths and ``.env`` are there."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, declared: Mapping[str, Plain], to_run_with: EnvFiles | None) -> None:
         self._folder = folder
-        self._dotenv = _env_file(folder / ".env")
+        self._declared = declared
+        self._is_for_a_draft = to_run_with is None
+        self._read_env = to_run_with or _env_file
+        self._dotenv = self._read_env(folder / ".env") or {}
 
     def part(self, name: str, service: Mapping[str, Plain], source: str) -> PlatformPart:
         image = self._text(service.get("image"))
@@ -195,6 +213,7 @@ class _Reader:
             memory_bytes=_bytes(self._text(limits.get("memory") or service.get("mem_limit"))),
             not_taken=tuple(self._not_taken(service)),
             syncs=tuple(self._syncs(name, service)),
+            runs=HowItRuns() if self._is_for_a_draft else self._how_it_runs(service),
         )
         if server is None:
             return part
@@ -202,6 +221,25 @@ class _Reader:
         return replace(
             part, kind=server.store.section, credentials=server.store.credentials(replace(container, variables=values))
         )
+
+    def _how_it_runs(self, service: Mapping[str, Plain]) -> HowItRuns:
+        unread = (path for path in self._env_files(service) if self._read_env(self._folder / path) is None)
+        words = self._health_check(mapping(service.get("healthcheck")))
+        return HowItRuns(
+            mounts=tuple(mounts_of(service, self._declared, self._folder, self._text)),
+            published=dict(self._published_ports(service)),
+            user=self._text(service.get("user")),
+            working_dir=self._text(service.get("working_dir")),
+            health_check=words,
+            powers=tuple(powers_of(service, self._text)),
+            unread=(*filter(service.get, _CHANGE_HOW_IT_RUNS), *unread),
+        )
+
+    def _published_ports(self, service: Mapping[str, Plain]) -> Iterator[tuple[int, int]]:
+        for entry in entries(service.get("ports")):
+            sides = [self._text(mapping(entry).get(side)) for side in ("published", "target")]
+            *_, on_host, own = sides if isinstance(entry, dict) else ["", *self._text(entry).split(":")]
+            yield from zip(_port_numbers(on_host), _port_numbers(own), strict=False)
 
     def _syncs(self, name: str, service: Mapping[str, Plain]) -> Iterator[Sync]:
         """Yields the rules of ``develop.watch``. What one of them rebuilds, no other copies."""
@@ -257,7 +295,7 @@ class _Reader:
             return known or ""
 
         text = _INTERPOLATION.sub(value, str(given).lower() if isinstance(given, bool) else str(given))
-        return Variable(None if unknown else text, private)
+        return Variable(None if unknown and self._is_for_a_draft else text, private)
 
     def _text(self, given: Plain) -> str:
         return "" if given is None or isinstance(given, dict | list) else self._value(given).text or ""
@@ -265,15 +303,22 @@ class _Reader:
     def _variables(self, service: Mapping[str, Plain]) -> dict[str, Variable]:
         found: dict[str, Variable] = {}
         for path in self._env_files(service):
-            found |= {name: Variable(text, private=True) for name, text in _env_file(self._folder / path).items()}
-        return found | {name: self._value(value) for name, value in mapping(service.get("environment")).items()}
+            in_file = self._read_env(self._folder / path) or {}
+            found |= {name: Variable(text, private=True) for name, text in in_file.items()}
+        for name, written in mapping(service.get("environment")).items():
+            is_unset = written == f"${{{name}}}" and name not in self._dotenv
+            if self._is_for_a_draft or not is_unset:
+                found[name] = self._value(written)
+        return found
 
     def _words(self, given: Plain) -> tuple[str, ...]:
-        """What ``.env`` would put in stays as it is written, because it may be a secret."""
+        """In a draft, what ``.env`` would put in stays as it is written, because it may be a secret."""
         try:
             words = shlex.split(given) if isinstance(given, str) else entries(given)
         except ValueError:
             words = [given]
+        if not self._is_for_a_draft:
+            return tuple(map(self._text, words))
         values = ((str(word), self._value(word)) for word in words)
         return tuple(written if value.private or value.text is None else value.text for written, value in values)
 
@@ -294,16 +339,21 @@ class _Reader:
             own = re.split(r":(?![^{]*\})", str(mapping(entry).get("target", entry)))[-1]
             yield from _port_numbers(self._text(own))
 
+    def _health_check(self, check: Mapping[str, Plain]) -> tuple[str, ...]:
+        """Its command; empty without one."""
+        test = check.get("test")
+        form, *words = self._words(["CMD-SHELL", test] if isinstance(test, str) else test) or ("",)
+        if not words or check.get("disable"):
+            return ()
+        return ("sh", "-c", " ".join(words)) if form == "CMD-SHELL" else tuple(words)
+
     def _readiness(self, check: Mapping[str, Plain]) -> tuple[dict[str, str | int | list[str]], tuple[int, ...]]:
         """(the topology's readiness, the port that it asks)."""
-        test = check.get("test")
-        words = list(self._words(["CMD-SHELL", test] if isinstance(test, str) else test))
-        if len(words) < 2 or check.get("disable"):
-            return {}, ()
-        line = " ".join(words[1:])
+        command = self._health_check(check)
+        line = " ".join(command)
         if re.search(r"\b(curl|wget)\b", line) and (url := _LOCAL_URL.search(line)):
             return {"httpPath": url[2] or "/"}, tuple(_port_numbers(url[1] or "80"))
-        return {"command": ["sh", "-c", line] if words[0] == "CMD-SHELL" else words[1:]}, ()
+        return ({"command": list(command)} if command else {}), ()
 
 
 def _mounted_paths(service: Mapping[str, Plain]) -> Iterator[str]:
