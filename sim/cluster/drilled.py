@@ -24,6 +24,7 @@ from sim.verdict import Fidelity
 if TYPE_CHECKING:
     from sim.cluster.api import KubernetesApi
     from sim.cluster.inspection.written_files import FileReader
+    from sim.cluster.nodes.attempts import NodeAttempts
     from sim.cluster.nodes.pods import ControlGroup
     from sim.cluster.processes import ProcessReader
     from sim.stacks.power_loss import Canary
@@ -177,6 +178,10 @@ class DrilledCluster(Protocol):
 
     def file_reader(self) -> FileReader:
         """Returns a reader for the files that its pods write. Raises RigError without own nodes."""
+        ...
+
+    def attempts(self) -> NodeAttempts:
+        """Returns a reader for what the pods try to reach. Raises RigError without own nodes."""
         ...
 
     def process_reader(self) -> ProcessReader:

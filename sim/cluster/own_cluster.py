@@ -14,6 +14,7 @@ from sim.cluster.capabilities import ON_OWN_CLUSTER
 from sim.cluster.drilled import KeptCluster, Provided, Undo, Work, is_stand_in
 from sim.cluster.inspection.machine_share import Footprint, measure_footprint, running_containers, set_cpu_weight
 from sim.cluster.lifecycle import ClusterSpec, Progress, open_cluster, resume_cluster, start_cluster
+from sim.cluster.nodes.attempts import NodeAttempts
 from sim.cluster.nodes.containers import Nodes
 from sim.cluster.nodes.files import NodeFiles
 from sim.cluster.nodes.images import NodeImages
@@ -235,6 +236,9 @@ class OwnCluster:
 
     def file_reader(self) -> NodeFiles:
         return NodeFiles(Nodes(self._client, self._running.cluster).output_of)
+
+    def attempts(self) -> NodeAttempts:
+        return NodeAttempts(Nodes(self._client, self._running.cluster), self.api, self._running.cluster.subnet)
 
     def process_reader(self) -> NodeProcesses:
         return NodeProcesses(Nodes(self._client, self._running.cluster).output_of)

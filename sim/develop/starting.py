@@ -36,6 +36,7 @@ from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
+from sim.manifests.discover.supplied import BUILT_IMAGES
 from sim.manifests.read.objects import GENERATED
 from sim.manifests.units.finding import Unit
 from sim.report.redacted_results import redacted_results
@@ -163,7 +164,8 @@ def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, options: Liv
     old_pods: list[Object] = []
 
     def on_images_supplied(chosen: Mapping[str, str]) -> None:
-        new_builds.update({image: chosen[image] for image in chosen.keys() - options.images.keys()})
+        of_workloads = (image for image in chosen.keys() - options.images.keys() if not image.startswith(BUILT_IMAGES))
+        new_builds.update({image: chosen[image] for image in of_workloads})
 
     def before_update(earlier: Earlier) -> None:
         nonlocal before

@@ -168,6 +168,8 @@ def _needs_manifests(ask: FaultRequest, *_: object) -> Fault:
 
 DRILL_FAULTS: Mapping[str, FaultKind] = {
     "outage": FaultKind("refuse and reset its clients' connections", _needs_manifests),
+    "429": FaultKind("replace a host's canned answers with 429", _needs_manifests, stays=False),
+    "503": FaultKind("replace a host's canned answers with 503", _needs_manifests, stays=False),
     "failover": FaultKind("silence its clients' open connections", _needs_manifests),
     "read-only": FaultKind("make a supplied server's open connections read-only", _needs_manifests, stays=False),
     "cut": FaultKind("reset an application's lasting connections", _needs_manifests, stays=False),

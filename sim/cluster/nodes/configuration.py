@@ -20,6 +20,8 @@ NODE_HEADER = "X-Sim-Node"
 IMAGES = "/var/lib/containerd"
 ALL_IMAGES = "/var/lib/images-of"
 """Has each node's ``IMAGES`` under its name, read-only; see :mod:`.shared_layers`."""
+UNKNOWN_NAME = "unknown-name"
+"""In CoreDNS' log, before the address of a pod and a name outside the cluster that it has asked for."""
 # It has no upstream: every other name is known not to exist, at once.
 COREFILE = f"""\
 {CLUSTER_DOMAIN} in-addr.arpa {{
@@ -31,6 +33,7 @@ COREFILE = f"""\
   }}
 }}
 . {{
+  log . "{UNKNOWN_NAME} {{remote}} {{name}}"
   template ANY ANY {{
     rcode NXDOMAIN
   }}

@@ -115,6 +115,9 @@ class SharedCluster:
     def file_reader(self) -> NoReturn:
         raise RigError("sim does not read the files of pods in your cluster.")
 
+    def attempts(self) -> NoReturn:
+        raise RigError("sim does not watch the connections of pods in your cluster.")
+
     def process_reader(self) -> ShellProcesses:
         return ShellProcesses(self.api)
 

@@ -22,16 +22,30 @@ from sim.support.settings.keys import (
     keys_of,
     read_fields,
 )
+from sim.support.settings.supply_entries import (
+    OBJECT_KEY,
+    AnswerSettings,
+    SourceSettings,
+    parse_answers,
+    parse_sources,
+    project_path,
+    project_paths,
+    quoted_values,
+)
 from sim.support.settings.toml_lines import KeyPath
 
 _Operator = Literal["cert-manager", "prometheus-operator"]
 OPTIONAL_OPERATORS: tuple[str, ...] = get_args(_Operator)
-_OBJECT_KEY = r"^[-._a-zA-Z0-9]{1,253}$"
 _SERVER_NAME = re.compile(r"[\w.-]{1,253}", re.ASCII)
 _Version = Annotated[str, Meta(pattern=r"^[0-9]{1,3}(\.[0-9]{1,3}){0,2}$")]
 _Port = Annotated[int, Meta(ge=1, le=65535)]
 _FileInPod = Annotated[str, Meta(pattern=r"^(/[^/:]+)+$")]
-_Values = dict[Annotated[str, Meta(pattern=_OBJECT_KEY)], str]
+_Values = dict[Annotated[str, Meta(pattern=OBJECT_KEY)], str]
+_OF_A_KIND = ("kind", "version", "load", "user", "password", "database")
+_OF_A_CONTAINER = ("command", "env", "files", "volumes", "container_port")
+_OF_ANY_SERVER = ("port", "tls", "ca_file")
+_FURTHER_KEYS = {**dict.fromkeys(("compose", "image", "build"), _OF_A_CONTAINER), "answers": ("har",), "har": ()}
+"""By the key that says what runs for a host, the others that go with it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -49,7 +63,7 @@ class ServerSettings:
             Text,
             '"db/schema.sql"',
             "A file of SQL, plain or gzipped, that is run in each of the applications' databases before they start.",
-            convert=_path,
+            convert=project_path,
         ),
     ] = None
     port: Annotated[
@@ -60,7 +74,8 @@ class ServerSettings:
         Key(
             bool,
             "true",
-            "Whether the clients of a Redis or RabbitMQ connect with TLS. Default: as their variables say.",
+            "Whether its clients begin with TLS, which Traefik then ends in front of a container. Default: as their"
+            " URLs and variables say.",
         ),
     ] = None
     ca_file: Annotated[
@@ -78,11 +93,75 @@ class ServerSettings:
         default="", repr=False
     )
     database: Annotated[str, Key(Text, '"orders"', "The database or virtual host of that account.")] = ""
+    compose: Annotated[
+        str,
+        Key(
+            Text,
+            '"keycloak"',
+            "In place of a `kind`: the Compose service that runs for it, with those that it names or depends on, except"
+            " your applications and one-off tasks. Its files are copied, and its volumes begin empty. One that is"
+            " privileged, or takes the engine's socket, a device, a namespace of the host or a path outside the"
+            " project, is exit 2.",
+        ),
+    ] = ""
+    image: Annotated[
+        str,
+        Key(Text, '"opensearchproject/opensearch:2"', "Or any image. It is pulled only with `--pull`, as yours are."),
+    ] = ""
+    build: Annotated[Path | None, Key(Text, '"mocks/erp"', "Or a folder with a Dockerfile.", parse=project_path)] = None
+    command: Annotated[tuple[str, ...], Key(list[str], '["start-dev"]', "Replaces the image's `CMD`.")] = ()
+    env: Annotated[Mapping[str, str], Key(_Values, '{MODE = "test"}', "Its variables.", parse=quoted_values)] = field(
+        default_factory=dict, repr=False
+    )
+    files: Annotated[
+        Mapping[str, Path],
+        Key(
+            dict[_FileInPod, Text],
+            '{"/import" = "dev/realms"}',
+            "Files or folders to copy into it, at most 900 KiB.",
+            convert=project_paths,
+        ),
+    ] = field(default_factory=dict)
+    volumes: Annotated[tuple[str, ...], Key(list[_FileInPod], '["/data"]', "Folders that outlast its pod.")] = ()
+    container_port: Annotated[
+        int, Key(_Port, "8080", "The port on which it listens. Default: Compose's first, or else its clients'.")
+    ] = 0
+    answers: Annotated[
+        tuple[AnswerSettings, ...] | None,
+        Key(
+            list[AnswerSettings],
+            '[{path = "/status", body = "OK"}]',
+            "In place of a server: canned answers over HTTP/1.1, at most 900 KiB when gzipped. The first that"
+            " matches is sent, or else 501.",
+            parse=parse_answers,
+        ),
+    ] = None
+    har: Annotated[
+        Path | None,
+        Key(
+            Text,
+            '"mocks/api.har"',
+            "A recording, for the other requests: the answer to the same query, or else the first for that path. The"
+            " headers of its requests never reach the cluster.",
+            parse=project_path,
+        ),
+    ] = None
+
+    @property
+    def has_answers(self) -> bool:
+        return self.answers is not None or self.har is not None
+
+    @property
+    def is_described(self) -> bool:
+        """Whether the entry says what runs. Otherwise that is a server of a kind that sim knows."""
+        return bool(self.compose or self.image or self.build) or self.has_answers
 
 
 class SupplySettings(Confidential, frozen=True):
     """The files are named, not read: only ``sim verify`` needs them."""
 
+    folder: Path | None = None
+    """That of the settings, if they have this table."""
     values: Annotated[
         Mapping[str, Mapping[str, str]],
         Key(
@@ -93,13 +172,22 @@ class SupplySettings(Confidential, frozen=True):
             parse=_values_by_object,
         ),
     ] = {}
+    sources: Annotated[
+        Mapping[str, SourceSettings],
+        Key(
+            dict[str, SourceSettings],
+            '{web-env = {compose = "web"}}',
+            "Where their other values come from, by the same names.",
+            parse=parse_sources,
+        ),
+    ] = {}
     env_file: Annotated[
         Path | None,
         Key(
             Text,
             '".env.test"',
             "A file with values for all other such keys, by the name of the key or of the variable that reads it.",
-            parse=_path,
+            parse=project_path,
         ),
     ] = None
     servers: Annotated[
@@ -111,6 +199,15 @@ class SupplySettings(Confidential, frozen=True):
             parse=_servers,
         ),
     ] = {}
+    compose_files: Annotated[
+        tuple[Path, ...],
+        Key(
+            list[Text],
+            '["docker/dev.yaml"]',
+            "Default: the one in this folder, or in the repository's root.",
+            convert=_paths,
+        ),
+    ] = ()
     operators: Annotated[
         tuple[str, ...],
         Key(
@@ -127,10 +224,23 @@ class SupplySettings(Confidential, frozen=True):
             if server.kind_error and server.kind not in kinds:
                 raise BadInput(server.kind_error, next_step=", ".join(kinds))
 
+    def env_files(self) -> list[Path]:
+        return [file for file in (self.env_file, *(source.env_file for source in self.sources.values())) if file]
+
+    def files(self) -> list[Path]:
+        """All files and folders that the table names."""
+        named: list[Path | None] = [*self.env_files(), *self.compose_files]
+        for source in self.sources.values():
+            named += source.files.values()
+        for server in self.servers.values():
+            named += (server.load, server.har, server.build, *server.files.values())
+            named += (answer.file for answer in server.answers or ())
+        return [path for path in named if path]
+
 
 def parse_supply(given: object, where: KeyPath) -> SupplySettings:
     """Raises BadInput."""
-    return SupplySettings(**read_fields(SupplySettings, given, where))
+    return SupplySettings(folder=where.file.parent.resolve(), **read_fields(SupplySettings, given, where))
 
 
 def _operators(given: object, where: KeyPath) -> tuple[str, ...]:
@@ -140,17 +250,7 @@ def _operators(given: object, where: KeyPath) -> tuple[str, ...]:
 
 
 def _values_by_object(given: object, where: KeyPath) -> dict[str, dict[str, str]]:
-    return {name: _values(entry, where.at(name)) for name, entry in where.table(given).items()}
-
-
-def _values(given: object, where: KeyPath) -> dict[str, str]:
-    values = where.table(given)
-    for key, value in values.items():
-        if not re.fullmatch(_OBJECT_KEY, key):
-            raise where.at(key).error("is not a valid key of a Secret", "letters, digits, -, _ and . only")
-        if not isinstance(value, str):
-            raise where.at(key).error("is not a string", "put the value in quotes, and a key with dots too")
-    return values
+    return {name: quoted_values(entry, where.at(name)) for name, entry in where.table(given).items()}
 
 
 def _servers(given: object, where: KeyPath) -> dict[str, ServerSettings]:
@@ -160,6 +260,7 @@ def _servers(given: object, where: KeyPath) -> dict[str, ServerSettings]:
         fields = read_fields(ServerSettings, entry, place)
         if not _SERVER_NAME.fullmatch(name):
             raise place.error("is neither a host name nor a variable", '[supply.servers."db.example.com"]')
+        _require_one_way(entry, place)
         if "kind" in entry:
             fields["kind_error"] = place.at("kind").error(f"cannot be {entry['kind']!r}").what
         servers[name] = ServerSettings(place=place.place, **fields)
@@ -177,11 +278,16 @@ def _password(given: object, where: KeyPath) -> str:
     return str(given)
 
 
-def _path(given: object, where: KeyPath) -> Path:
-    """Only a file of the project: the settings may be those of a repository that the user has just cloned."""
-    if not isinstance(given, str) or not given.strip() or "\0" in given:
-        raise where.error("is not a file's name")
-    folder = where.file.parent.resolve()
-    if not (folder / given).resolve().is_relative_to(folder):
-        raise where.error(f"is outside of {folder}", "copy the file there")
-    return folder / given
+def _require_one_way(entry: Mapping[str, object], where: KeyPath) -> None:
+    """A key that would have no effect is a mistake."""
+    way = next((key for key in _FURTHER_KEYS if key in entry), "")
+    allowed = {way, *_OF_ANY_SERVER, *_FURTHER_KEYS.get(way, _OF_A_KIND)}
+    for key in entry:
+        if key not in allowed and way:
+            raise where.at(key).error(f"does not go with {way}", "keep one of them")
+        if key not in allowed:
+            raise where.at(key).error("is for a container", "add compose, image or build")
+
+
+def _paths(given: list[str], where: KeyPath) -> tuple[Path, ...]:
+    return tuple(project_path(path, where) for path in given)

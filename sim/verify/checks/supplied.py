@@ -14,6 +14,7 @@ from sim.result import Origin, Result, Step
 from sim.verdict import Status
 from sim.verify.checks.doubts.on_own_cluster import failed_on_guesses
 from sim.verify.checks.predicted.queues import NOT_DURABLE
+from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives import recovery
 from sim.verify.checks.survives.attempts import drill_observations
@@ -29,7 +30,7 @@ from sim.verify.events.start import Start
 _OF_JOURNEYS = frozenset(rule.name for rule in (IN_DRILLS.lost, IN_DRILLS.repeated, IN_DRILLS.stuck))
 _OF_ITS_CLIENTS = _OF_JOURNEYS | {NOT_DURABLE.name}
 _OF_SIMS_SETUP = frozenset({SINGLE_POINT.name, INTERRUPTED.name})
-_CHECK_THE_SETTINGS = "Check its entry under supply.servers in sim.toml, above all the file that it loads."
+_CHECK_THE_SETTINGS = "Check its entry under supply.servers in sim.toml: its files, variables and port."
 
 
 def about_applications(
@@ -64,6 +65,10 @@ def _of_supplied_server(result: Result, observations: Sequence[Observation], inv
         yield replace(result, subject=client, aspect=aspect, place=subjects.place(client), origin=Origin.IMAGES)
     elif name in _OF_JOURNEYS or _is_a_drill_left_out(result):
         yield result
+    elif result.rule is NOT_STARTED and result.origin is Origin.STAND_IN:
+        message = "Its image is not available, so its clients got a stand-in that answers 200 to everything."
+        fix = "Add --pull, or make that image available in the engine."
+        yield replace(result, message=message, origin=Origin.SIM, fix=fix, not_checked=None)
     elif result.status is not Status.PASS and not result.not_checked and name not in _OF_SIMS_SETUP:
         message = f"sim has supplied this server, so this is no finding about your manifests: {result.message}"
         yield replace(result, status=Status.UNKNOWN, message=message, origin=Origin.SIM, fix=_CHECK_THE_SETTINGS)

@@ -138,6 +138,7 @@ def _deploy(context: Verification, platform: Deployed) -> None:
         _block_egress(platform, manifests, confinement)
     else:
         crowd_one_node(cluster)
+        cluster.attempts().start()
     if cluster.kept:
         held_pods.release_all(cluster.api)
         manifests.earlier = Earlier.read(platform, cluster.kept.folder / APPLIED_FILE)

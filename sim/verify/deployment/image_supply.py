@@ -79,7 +79,9 @@ def _obtain(context: Verification, references: Collection[str]) -> Mapping[str, 
     if not references:
         return {}
     registries = Registries(connect(), context.say, stop=new_stop())
-    obtained = dict(_ImageFetcher(registries, context.options.obtaining, context.say).obtain(references))
+    options = context.options.obtaining
+    options = replace(options, builds={**options.builds, **context.supplies.builds})
+    obtained = dict(_ImageFetcher(registries, options, context.say).obtain(references))
     for image, why in _beyond_own_builds(context.inventory):
         if (missing := obtained.get(image)) and missing.why_not and not missing.has_no_substitute:
             obtained[image] = replace(missing, why_not=f"{why}, and {missing.why_not}", has_no_substitute=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from sim.cluster.capabilities import Activity
 from sim.cluster.drilled import Provided
@@ -15,11 +15,13 @@ from sim.cluster.resources import JOBS, name_of, namespace_of
 from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import awaited_servers, likely_dependencies
 from sim.manifests.discover.model import Workload
+from sim.manifests.discover.supplied import is_supplied
 from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
 from sim.verify.cluster import rollout
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.existing_workloads import secrets_of
+from sim.verify.cluster.missing import hosts_missed_by, record_missing
 from sim.verify.cluster.not_ready import NotReadyCause
 from sim.verify.cluster.wait_timer import WaitTimer
 from sim.verify.context import Verification
@@ -82,6 +84,7 @@ class Startup:
     def _servers_and_programs(self) -> tuple[dict[ObjectId, Workload], dict[ObjectId, Workload]]:
         platform = self.platform
         servers = {server.workload.id: server.workload for server in platform.real_servers()}
+        servers |= {workload.id: workload for workload in platform.workloads if is_supplied(workload.id)}
         programs = {
             workload.id: workload
             for workload in platform.workloads
@@ -146,10 +149,12 @@ class Startup:
             self._read_secrets()
         platform.started_s = max(self._ready_s.values(), default=0.0)
         needs = likely_dependencies(platform.inventory)
+        missing = record_missing(platform) if causes else []
         for workload in self._accepted(platform.workloads):
             applied_s = manifests.applied_s.get(workload.id)
             ready_s = self._ready_s.get(workload.id)
             start = start_of(platform, workload, causes.get(workload.id), applied_s=applied_s, ready_s=ready_s)
+            start = replace(start, missed_hosts=hosts_missed_by(start.target, missing))
             platform.recorder.record(with_surroundings(start, platform, workload, needs))
         platform.provided = {
             workload_id: images

@@ -98,6 +98,29 @@ class Guess(Record):
     """The settings describe that server, so that only its certificate and its ports are sim's choice."""
     lacks: str = ""
     """What the workload's settings ask for, and that server does not have."""
+    likely_source: Mapping[str, str] = field(default_factory=dict)
+    """The entry of ``supply.sources`` that may have the values."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Missing(Event):
+    """What a workload's pods were seen to ask for outside, and did not get: a host, a port of one, or an answer."""
+
+    op = ops.MISSING
+
+    server: str
+    """Its name in ``supply.servers``: the host, or the variable through which a Secret gives it."""
+    is_supplied: bool = False
+    """Whether that entry exists, so that only the port or the request is missing."""
+    port: int = 0
+    scheme: str = ""
+    method: str = ""
+    path: str = ""
+    """With ``*`` for what may be an id or a token."""
+    kind: str = ""
+    """The kind of server that its name or port suggests."""
+    compose: str = ""
+    """The Compose service that seems to stand for it."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -132,6 +155,8 @@ class Start(Awaited):
     """What a stand-in for an operator has ignored, of it or of a resource that it uses. None in released reports."""
     withheld_hosts: tuple[str, ...] = ()
     """Its variables with a host outside the cluster that sim has not supplied, because it is probably misspelt."""
+    missed_hosts: tuple[str, ...] = ()
+    """If a workload has not started: the entries of ``supply.servers`` that this one was seen to miss until then."""
     skipped_jobs: tuple[str, ...] = ()
     """The names of the Jobs that use one of its servers, and in which a stand-in did nothing."""
     is_application: bool = False

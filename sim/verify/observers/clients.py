@@ -7,7 +7,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 
 from sim.history import Outcome
-from sim.manifests.discover.connections.dependencies import dependencies, is_program, may_serve
+from sim.manifests.discover.connections.dependencies import dependencies, is_program, may_serve, unnamed_servers
 from sim.manifests.discover.model import Workload
 from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
@@ -55,10 +55,11 @@ def needs_of(platform: Deployed) -> Needs:
     for workload in platform.workloads:
         if is_program(workload, platform.inventory):
             named_by_programs.update(named_by[workload.id])
-    unnamed_servers = {server.workload.id for server in platform.real_servers() if server.services} - named_by_programs
+    servers = (server.workload.id for server in platform.real_servers() if server.services)
+    unnamed = unnamed_servers(servers, platform.inventory, [named_by_programs])
 
     def needed_by(program: Workload) -> list[ObjectId]:
-        likely = {server_id for server_id in unnamed_servers if may_serve(server_id, program.id)}
+        likely = {server_id for server_id in unnamed if may_serve(server_id, program.id)}
         return sorted((named_by[program.id] | likely) & (long_running - {program.id}))
 
     return {program.id: needed_by(program) for program in programs}

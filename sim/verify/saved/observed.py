@@ -14,7 +14,8 @@ from sim.verify.checks.survives.journeys.judge import transcripts_in
 from sim.verify.report.journey_drafts import drafts_in
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.measured import measured_in
-from sim.verify.report.supplied_evidence import settling_lines, with_users
+from sim.verify.report.supplied_evidence import with_users
+from sim.verify.report.supply_draft import settling_lines
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,8 +42,6 @@ class Observed:
             transcripts=transcripts_in(observations),
             journey_drafts=drafts_in(observations),
         )
-        if not report.supplied:
-            return report
         # An incremental run has not seen every user of a supplied object.
         rows = report.supplied if is_incremental else with_users(report.supplied, observations, inventory)
         return replace(report, supplied=rows, supply_draft=settling_lines(observations, inventory))

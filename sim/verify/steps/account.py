@@ -14,6 +14,7 @@ from sim.verify.checks.starts.running import Running
 from sim.verify.checks.symptoms.attribution import ExplainingResults
 from sim.verify.checks.unconfirmed import excused_workloads
 from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.missing import record_missing
 from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.events import operations as ops
@@ -73,6 +74,7 @@ def close_account(context: Verification, results: Sequence[Result]) -> None:
         min_duration_s=min_duration_s,
         is_brief=NO_DRILLS in context.options.drills,
     )
+    record_missing(platform)
 
 
 def given_up_in(platform: Deployed, results: Sequence[Result]) -> set[str]:

@@ -53,10 +53,9 @@ def _why_in_no_unit(find: Callable[[Inventory], object], units: Sequence[Unit]) 
 
 def _of_supply(project: Project, units: Sequence[Unit]) -> Iterator[tuple[str, str]]:
     supply = project.supply
-    files = [("supply.env_file", supply.env_file), *(("load", server.load) for server in supply.servers.values())]
-    if missing := [(setting, file) for setting, file in files if file and not file.is_file()]:
-        yield from ((file.name, f"{setting} names {file.name}, and there is no such file") for setting, file in missing)
-    elif supply.values or supply.servers:
+    if missing := [file for file in supply.files() if not file.exists()]:
+        yield from ((file.name, f"supply names {file.name}, and there is no such file") for file in missing)
+    elif supply.values or supply.sources or supply.servers:
         yield from _unused_entries(project, units).items()
 
 

@@ -16,6 +16,7 @@ from sim.result import Step
 from sim.support.object_id import ObjectId
 from sim.support.wording import listed
 from sim.verify.cluster.deployed import Deployed
+from sim.verify.cluster.missing import record_missing
 from sim.verify.cluster.recorder import outcome_of
 from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
@@ -136,6 +137,7 @@ def _prepared_for_drills(
             yield None
             return
         routes = context.once(working_routes)
+        record_missing(platform)  # while the pods that have asked are still there
         explore(platform, recorder, options, survey.needs)
         groups = _numbered(grouping.observed(path.workloads for path in journeys.paths))
         schedule.add(_turns(platform, planned, groups))

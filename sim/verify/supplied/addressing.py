@@ -77,8 +77,8 @@ class Addressing:
     def _address_for(self, connection: OutsideConnection, inventory: Inventory) -> Address:
         """What its open values are taken from."""
         host, managed = connection.address.host, MANAGED[connection.store.name]
-        if server := self._server_in_cluster(connection, inventory):
-            return _address_of(server)
+        if server := self.server_in_cluster(connection, inventory):
+            return address_of(server)
         if host:
             account = connection.address.account
             database = managed.defaults.database or account.database
@@ -88,7 +88,7 @@ class Addressing:
         account = Account("app", generated_password(), managed.defaults.database or image[:_MAX_DATABASE_NAME_LENGTH])
         return Address(f"{connection.store.name}.{MADE_UP_DOMAIN}", connection.store.port, account=account)
 
-    def _server_in_cluster(self, connection: OutsideConnection, inventory: Inventory) -> Server | None:
+    def server_in_cluster(self, connection: OutsideConnection, inventory: Inventory) -> Server | None:
         """The one that its host names. For an open host: the most likely one of that kind in its namespace."""
         workload = connection.workload
         servers = [server for server in inventory.servers if server.kind == connection.store.kind and server.services]
@@ -127,7 +127,7 @@ def _likeness(server: Server, words: set[str]) -> tuple[bool, int]:
     return own.isdisjoint({"REPLICA", "REPLICAS", "READ", "SECONDARY", "SLAVE"}), len(own & words)
 
 
-def _address_of(server: Server) -> Address:
+def address_of(server: Server) -> Address:
     service, credentials = server.services[0], server.credentials
     defaults = MANAGED[server.software].defaults
     port = next(port.number for port in service.ports if port.target_in(server.workload) == server.port)

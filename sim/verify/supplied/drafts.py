@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
@@ -45,6 +46,10 @@ class SecretDraft:
     is_external: bool = False
     is_changed: bool = True
     is_incomplete: bool = False
+    local: set[str] = field(default_factory=set)
+    """The keys with the team's values for local work, whose addresses are not yet the cluster's."""
+    binary: dict[str, bytes] = field(default_factory=dict)
+    """The keys that are no text, such as a key store."""
 
     @property
     def is_absent(self) -> bool:
@@ -64,12 +69,27 @@ class SecretDraft:
     def give(self, key: str, value: str) -> None:
         self.settle(key, value)
         self.made_up.discard(key)
+        self.local.discard(key)
+
+    def give_local(self, key: str, value: str) -> None:
+        self.give(key, value)
+        self.local.add(key)
+
+    def give_file(self, key: str, content: bytes) -> None:
+        try:
+            self.give_local(key, content.decode())
+        except UnicodeDecodeError:
+            self.give(key, "")
+            del self.values[key]
+            self.binary[key] = content
 
     def as_object(self) -> dict[str, Plain]:
         named: dict[str, Plain] = {"name": self.id.name, "namespace": self.id.created_in}
         values: dict[str, Plain] = dict(self.values)
+        binary: dict[str, Plain] = {key: base64.b64encode(content).decode() for key, content in self.binary.items()}
         if self.id.kind == "ConfigMap":
-            return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": named, "data": values}
+            of_files = {"binaryData": binary} if binary else {}
+            return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": named, "data": values, **of_files}
         metadata = {**named, **mapping(self.written.get("metadata"))}
         annotations = {key: text for key, text in mapping(metadata.get("annotations")).items() if key != GENERATED}
         return {
@@ -77,8 +97,12 @@ class SecretDraft:
             "kind": "Secret",
             **self.written,
             "metadata": {**metadata, "annotations": annotations},
-            "data": {key: text for key, text in mapping(self.written.get("data")).items() if key not in values},
-            "stringData": {**mapping(self.written.get("stringData")), **values},
+            "data": {key: text for key, text in mapping(self.written.get("data")).items() if key not in values}
+            | binary,
+            "stringData": {
+                key: text for key, text in mapping(self.written.get("stringData")).items() if key not in binary
+            }
+            | values,
         }
 
 
@@ -96,7 +120,10 @@ class Drafts:
         for workload in inventory.workloads:
             self._add_keys_of(workload)
         for draft in self:
-            for key, value in (given.table_of(draft.id) or {}).items():
+            for key, content in given.source_of(draft.id).files.items():
+                draft.give_file(key, content)
+                draft.is_incomplete = False
+            for key, value in given.table_of(draft.id).items():
                 draft.give(key, value)
                 draft.is_incomplete = False
 
@@ -105,8 +132,11 @@ class Drafts:
 
     def of(self, value: Value) -> SecretDraft | None:
         """The draft that has exactly this value. A text that is only composed of it has the same source."""
-        draft = self._by_id.get(_key_of(value.source)) if value.source else None
+        draft = self.by_source(value)
         return draft if draft and draft.values.get(value.key) == value.text else None
+
+    def by_source(self, value: Value) -> SecretDraft | None:
+        return self._by_id.get(_key_of(value.source)) if value.source else None
 
     def is_open(self, value: Value) -> bool:
         draft = self.of(value)
@@ -135,9 +165,10 @@ class Drafts:
             for draft, key in self._mounted_keys(workload, container):
                 self._add_key(draft, key)
             for draft in self.read_whole(workload, container):
-                draft.is_incomplete = not self._given.for_all
-                for key in self._given.for_all.keys() - container.variables.keys():
-                    draft.give(key, self._given.for_all[key])
+                variables = self._given.variables_for(draft.id)
+                draft.is_incomplete = not variables
+                for key in variables.keys() - container.variables.keys():  # the manifests' own values stay
+                    draft.give_local(key, variables[key])
         for reference in required_by(workload):
             if reference.key and (draft := self._by_id.get((workload.namespace, reference.kind, reference.name))):
                 self._add_key(draft, reference.key)
@@ -146,9 +177,10 @@ class Drafts:
         """A key that an object in the manifests lacks is a mistake, and is not added."""
         if draft.is_absent:
             draft.make_up(key, made_up_value(key, variable))
-        given = self._given.for_all.get(key, self._given.for_all.get(variable))
+        variables = self._given.variables_for(draft.id)
+        given = variables.get(key, variables.get(variable))
         if given is not None and key in draft.made_up:
-            draft.give(key, given)
+            draft.give_local(key, given)
 
     def _mounted_keys(self, workload: Workload, container: Container) -> Iterator[tuple[SecretDraft, str]]:
         """The keys of whole volumes that the container names as files, or those of a certificate."""

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from sim.manifests.discover.inventory import Inventory
 from sim.support.object_id import ObjectId
+from sim.support.settings.image_build import Build
 from sim.verify.report.supplied import SuppliedRow
 
 if TYPE_CHECKING:
@@ -28,3 +29,9 @@ class Supplies:
     withheld: Mapping[ObjectId, Sequence[str]] = field(default_factory=dict)
     unused: Mapping[str, str] = field(default_factory=dict)
     """The names of the entries in the settings that have no effect, each with a sentence."""
+    builds: Mapping[str, Build] = field(default_factory=dict)
+    """By image, those of the supplied servers."""
+    entry_of: Mapping[ObjectId, str] = field(default_factory=dict)
+    """Each described server's name in ``supply.servers``."""
+    compose_service_for: Callable[[str, str, int], str] = lambda _host, _variable, _port: ""
+    """Returns the Compose service that seems to stand for a host outside, or nothing."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from sim.cluster.probing import own_pods
 from sim.cluster.resources import Object
@@ -11,27 +11,53 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.supplied import SUPPLIED_NAMESPACE
 from sim.manifests.read.values import entries, texts
 from sim.manifests.workloads import WORKLOADS
+from sim.verify.supplied.described.model import DescribedServer
 from sim.verify.supplied.editing import Edits
-from sim.verify.supplied.outside import is_address
+from sim.verify.supplied.outside import is_address, is_unusable
 from sim.verify.supplied.server_objects import SuppliedServer
 
 
-def route_to(servers: Sequence[SuppliedServer], inventory: Inventory, edits: Edits) -> None:
-    aliases = [
-        {"ip": server.address, "hostnames": names}
-        for server in servers
-        if (names := [host for host in server.outside.hosts if not is_address(host)])
+def route_to(
+    servers: Sequence[SuppliedServer], described: Sequence[DescribedServer], inventory: Inventory, edits: Edits
+) -> None:
+    hosts_of: list[tuple[SuppliedServer | DescribedServer, Sequence[str]]] = [
+        *((server, server.outside.hosts) for server in servers),
+        *((server, server.hosts) for server in described),
     ]
+    aliases = _aliases((server.address, hosts) for server, hosts in hosts_of)
+    # A Compose service may tell its clients to go on under its own name, as Kafka does. That must hide no Service.
+    own_names = {service.id.name for service in inventory.services}
+    aliases += _aliases(
+        (each.address, sorted({*each.compose_names} - own_names - {*each.hosts})) for each in described if each.hosts
+    )
     for workload in inventory.workloads:
         if aliases and workload.id.kind in WORKLOADS and workload.spec:
             pod = edits.at(workload.id, *workload.path)
             pod["hostAliases"] = [*entries(pod.get("hostAliases")), *aliases]
-    by_host = {host: server for server in servers for host in server.outside.hosts}
+    for server in (server for server in described if server.part):
+        peers = _aliases(
+            (each.address, list(dict.fromkeys((*each.compose_names, *each.hosts))))
+            for each in described
+            if each is not server
+        )
+        # Until it is Ready, its Service leads nowhere.
+        itself = _aliases([("127.0.0.1", server.compose_names)])
+        edits.at(server.id, "spec", "template", "spec")["hostAliases"] = [*itself, *peers]
+    by_host = {host: server for server, hosts in hosts_of for host in hosts}
     for service in inventory.services:
         # The cluster's DNS follows an ExternalName by itself, and knows no hostAliases.
-        if server := by_host.get(service.external_name.lower().removesuffix(".")):
-            edits.at(service.id, "spec")["externalName"] = f"{server.name}.{SUPPLIED_NAMESPACE}.svc.cluster.local"
+        if target := by_host.get(service.external_name.lower().removesuffix(".")):
+            edits.at(service.id, "spec")["externalName"] = f"{target.name}.{SUPPLIED_NAMESPACE}.svc.cluster.local"
     edits.add(*_egress_policies(inventory))
+
+
+def _aliases(hosts_by_address: Iterable[tuple[str, Sequence[str]]]) -> list[Object]:
+    """The API server takes no name with an underscore."""
+    return [
+        {"ip": address, "hostnames": names}
+        for address, hosts in hosts_by_address
+        if (names := [host for host in hosts if not is_address(host) and not is_unusable(host)])
+    ]
 
 
 def _egress_policies(inventory: Inventory) -> Iterator[Object]:

@@ -26,10 +26,15 @@ from sim.verify.events.start import Guess
 from sim.verify.report.supplied import NODE_POOL, SERVER, SuppliedRow
 from sim.verify.supplied.addressing import Addressing
 from sim.verify.supplied.connections import ConnectionFinder, OutsideConnection
+from sim.verify.supplied.described.finding import address_variables, described_servers, host_outside
+from sim.verify.supplied.described.model import DescribedServer
+from sim.verify.supplied.described.objects import built_image, rendered
 from sim.verify.supplied.drafts import Drafts, SecretDraft
 from sim.verify.supplied.editing import Edits
 from sim.verify.supplied.given import Given, table_names
 from sim.verify.supplied.guessing import MANAGED
+from sim.verify.supplied.likely_sources import LikelySources
+from sim.verify.supplied.local_hosts import LocalHosts
 from sim.verify.supplied.mirrors import mirrors_in
 from sim.verify.supplied.model import Supplies
 from sim.verify.supplied.node_pools import supply_node_pools
@@ -37,6 +42,7 @@ from sim.verify.supplied.operator_accounts import absent_accounts, settle_accoun
 from sim.verify.supplied.outside import Outside
 from sim.verify.supplied.routing import route_to
 from sim.verify.supplied.server_objects import SuppliedServer, named_servers
+from sim.verify.supplied.teams_compose import TeamsCompose
 from sim.verify.supplied.trust import give_authority
 
 _SPECS_OF_OTHER_KINDS: dict[str, Object] = {
@@ -49,19 +55,17 @@ _SPECS_OF_OTHER_KINDS: dict[str, Object] = {
 
 
 def supplies_for(unit: Unit, settings: SupplySettings) -> Supplies:
-    """Raises BadInput for a kind of server or a file in the settings that cannot be used."""
+    """Raises BadInput for a server or a file in the settings that cannot be used."""
     settings.require_kinds(SUPPLIED_KINDS)
-    written, given = unit.inventory, Given.read(settings)
+    compose = TeamsCompose(settings, settings.folder or unit.base)
+    written, given = unit.inventory, Given.read(settings, compose)
     copies, unknown_copies = mirrors_in(written)
     if copies:
         written = replace(discover(written.objects | copies, written.locator), beyond=written.beyond)
     absent = [*_absent_by_design(unit, given), *absent_accounts(written), *unknown_copies]
     drafts = Drafts(written, absent, given)
     settle_accounts(written, drafts)
-    addressing = Addressing(written, drafts, settings.servers)
-    addressing.fill_in()
-    complete = addressing.with_drafts()
-    outside = Outside(complete, list(ConnectionFinder(complete, settings.servers).connections()), settings.servers)
+    complete, described, outside = _find_servers(written, drafts, settings, compose)
     servers = named_servers(outside.servers)
 
     edits = Edits(written.objects, changed=dict(copies))
@@ -69,28 +73,63 @@ def supplies_for(unit: Unit, settings: SupplySettings) -> Supplies:
     GATE.learn(_given_values(supplied))
     edits.changed |= {draft.id: draft.as_object() for draft in supplied}
     rows = [
-        *_add_servers(servers, complete, edits),
+        *_add_servers(servers, edits),
+        *_add_described(described, compose, edits),
         *(_row_of(draft) for draft in supplied if draft.is_changed),
         *(SuppliedRow(copy.kind, f"{copy.created_in}/{copy.name}", "copied from its source") for copy in copies),
         *_add_other_objects(absent, edits),
         *_add_node_pools(written, edits),
     ]
+    if servers or described:
+        edits.add({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": SUPPLIED_NAMESPACE}})
+        route_to(servers, described, complete, edits)
+        give_authority([server.outside for server in servers], described, complete, edits)
     inventory = None
     if edits.changed:
         inventory = replace(discover(written.objects | edits.changed, written.locator), beyond=written.beyond)
     withheld: dict[ObjectId, list[str]] = defaultdict(list)
     for connection in outside.misspelt:
         withheld[connection.workload.id].append(connection.variable or "its configuration")
+    likely = LikelySources(compose, written)
     return Supplies(
         inventory,
         tuple(rows),
         guesses={
-            workload.id: list(_guesses_of(workload, [d for d in drafts.used_by(workload) if d in supplied], servers))
+            workload.id: [
+                *_guessed_servers(workload, servers, described),
+                *_guessed_values(workload, [draft for draft in drafts.used_by(workload) if draft in supplied], likely),
+            ]
             for workload in complete.workloads
         },
         withheld=withheld,
-        unused=dict(_unused_entries(settings, drafts, servers)),
+        unused=dict(_unused_entries(settings, drafts, servers, described)),
+        builds={built_image(each): each.part.build for each in described if each.part and each.part.build},
+        entry_of={server.id: server.keys[0] for server in described if server.keys},
+        compose_service_for=likely.of_host,
     )
+
+
+def _find_servers(
+    written: Inventory, drafts: Drafts, settings: SupplySettings, compose: TeamsCompose
+) -> tuple[Inventory, list[DescribedServer], Outside]:
+    """Lets the drafts' addresses lead somewhere. Returns the inventory with them, and the servers of both sorts."""
+    entries = {key: entry for key, entry in settings.servers.items() if entry.is_described}
+    of_kinds = {key: entry for key, entry in settings.servers.items() if key not in entries}
+    addressing = Addressing(written, drafts, of_kinds)
+    if entries:
+        address_variables(entries, compose, drafts, addressing.with_drafts())
+    local_hosts = LocalHosts(addressing, compose, settings.servers.keys())
+    local_hosts.lead()
+    addressing.fill_in()
+    complete = addressing.with_drafts()
+    described = described_servers(local_hosts.to_run | entries, compose, complete)
+    taken = {host for server in described for host in server.hosts}
+    connections = [
+        connection
+        for connection in ConnectionFinder(complete, of_kinds).connections()
+        if host_outside(connection.address.host, connection.workload, complete) not in taken
+    ]
+    return complete, described, Outside(complete, connections, of_kinds)
 
 
 def _absent_by_design(unit: Unit, given: Given) -> Iterator[AbsentObject]:
@@ -102,7 +141,7 @@ def _absent_by_design(unit: Unit, given: Given) -> Iterator[AbsentObject]:
         is_made_here = audited.pods.made_by_operator(namespace, kind, name) or audited.pods.made_by_job(
             namespace, kind, name
         )
-        is_wanted = given.table_of(absent.id) is not None or not (absent.meant or is_made_here)
+        is_wanted = given.names(absent.id) or not (absent.meant or is_made_here)
         if is_wanted and any(workload.id in running for workload, _ in absent.uses):
             yield absent
 
@@ -119,19 +158,14 @@ def _given_values(drafts: Sequence[SecretDraft]) -> set[str]:
 
 
 def _row_of(draft: SecretDraft) -> SuppliedRow:
-    counts = {"given": len(draft.values.keys() - draft.made_up), "made up": len(draft.made_up)}
+    counts = {"given": len({*draft.values, *draft.binary} - draft.made_up), "made up": len(draft.made_up)}
     parts = [f"{counted(count, 'key')} {how}" for how, count in counts.items() if count]
     if draft.is_incomplete:
         parts.append("its other keys are not known" if parts else "empty: its keys are not known")
     return SuppliedRow(draft.id.kind, f"{draft.id.created_in}/{draft.id.name}", ", ".join(parts) or "empty")
 
 
-def _add_servers(servers: Sequence[SuppliedServer], inventory: Inventory, edits: Edits) -> Iterator[SuppliedRow]:
-    if not servers:
-        return
-    edits.add({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": SUPPLIED_NAMESPACE}})
-    route_to(servers, inventory, edits)
-    give_authority([server.outside for server in servers], inventory, edits)
+def _add_servers(servers: Sequence[SuppliedServer], edits: Edits) -> Iterator[SuppliedRow]:
     for server in servers:
         outside = server.outside
         edits.add(*server.objects())
@@ -147,6 +181,16 @@ def _add_servers(servers: Sequence[SuppliedServer], inventory: Inventory, edits:
         if lacking := _lacking_for(outside.connections):
             detail += f"; without {lacking}"
         yield SuppliedRow(SERVER, server.name, detail, subject=str(server.id))
+
+
+def _add_described(servers: Sequence[DescribedServer], compose: TeamsCompose, edits: Edits) -> Iterator[SuppliedRow]:
+    for server in servers:
+        made = rendered(server, compose.root)
+        edits.add(*made.objects)
+        if server.keys:
+            yield SuppliedRow(SERVER, server.name, f"for {listed(server.keys)}: {made.words}", subject=str(server.id))
+        else:  # no application is expected to use it
+            yield SuppliedRow(SERVER, server.name, f"for another Compose service: {made.words}")
 
 
 def _lacking_for(connections: Sequence[OutsideConnection]) -> str:
@@ -170,21 +214,33 @@ def _add_node_pools(inventory: Inventory, edits: Edits) -> Iterator[SuppliedRow]
     return (SuppliedRow(NODE_POOL, pool, f"all nodes, for {listed(names)}") for pool, names in members.items())
 
 
-def _guesses_of(
-    workload: Workload, drafts: Sequence[SecretDraft], servers: Sequence[SuppliedServer]
+def _guessed_servers(
+    workload: Workload, servers: Sequence[SuppliedServer], described: Sequence[DescribedServer]
 ) -> Iterator[Guess]:
+    for each in described:
+        if each.keys and each.has_tls and each.may_serve(workload.id):
+            yield Guess(server=each.keys[0], is_configured=True)
     for server in servers:
         outside = server.outside
         if own_connections := [each for each in outside.connections if each.workload.id == workload.id]:
             lacks = _lacking_for(own_connections)
             yield Guess(server=outside.key, kind=outside.store.name, is_configured=bool(outside.settings), lacks=lacks)
+
+
+def _guessed_values(workload: Workload, drafts: Sequence[SecretDraft], likely: LikelySources) -> Iterator[Guess]:
     references = list(required_by(workload))
     for draft in drafts:
         own = [each for each in references if (each.kind, each.name) == (draft.id.kind, draft.id.name)]
         keys = sorted(draft.made_up.intersection({each.key for each in own} - {""} or draft.made_up))
         if keys or draft.is_incomplete:
             readers = tuple(_readers_of(draft, workload))
-            yield Guess(holder=draft.id.name, keys=tuple(keys), readers=readers, has_all_keys=not draft.is_incomplete)
+            yield Guess(
+                holder=draft.id.name,
+                keys=tuple(keys),
+                readers=readers,
+                has_all_keys=not draft.is_incomplete,
+                likely_source={} if draft.local else likely.of_values(draft, workload, readers),
+            )
 
 
 def _readers_of(draft: SecretDraft, workload: Workload) -> Iterator[str]:
@@ -198,19 +254,20 @@ def _readers_of(draft: SecretDraft, workload: Workload) -> Iterator[str]:
 
 
 def _unused_entries(
-    settings: SupplySettings, drafts: Drafts, servers: Sequence[SuppliedServer]
+    settings: SupplySettings, drafts: Drafts, servers: Sequence[SuppliedServer], described: Sequence[DescribedServer]
 ) -> Iterator[tuple[str, str]]:
     tables = {name for draft in drafts for name in table_names(draft.id)}
-    for name in settings.values:
-        if name not in tables:
+    for table, names in (("values", settings.values), ("sources", settings.sources)):
+        for name in (name for name in names if name not in tables):
             yield (
                 name,
-                f"supply.values.{name} is not used: no pod needs a Secret or ConfigMap of that name from outside",
+                f"supply.{table}.{name} is not used: no pod needs a Secret or ConfigMap of that name from outside",
             )
     used = {name for server in servers for name in server.outside.hosts}
     used |= {
         name for server in servers for each in server.outside.connections for name in (each.variable, each.address.host)
     }
+    used.update(key for server in described for key in server.keys)
     for name in settings.servers:
         if name not in used:
             yield (

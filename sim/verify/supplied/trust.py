@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import PurePosixPath
 
 from sim.cluster.resources import Object
+from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
@@ -15,6 +16,7 @@ from sim.manifests.workloads import WORKLOADS
 from sim.servers.discovered.container import Container, text_of
 from sim.servers.discovered.managed import CLIENTS_AUTHORITY_FILE
 from sim.verify.supplied.authority import authority_certificate, java_trust_store
+from sim.verify.supplied.described.model import DescribedServer
 from sim.verify.supplied.editing import Edits
 from sim.verify.supplied.guessing import MANAGED
 from sim.verify.supplied.outside import OutsideServer
@@ -25,6 +27,14 @@ _CERTIFICATE = PurePosixPath(CLIENTS_AUTHORITY_FILE)
 _TRUST_STORE = _CERTIFICATE.with_name("ca.p12")
 _VARIABLES = ("SSL_CERT_FILE", "NODE_EXTRA_CA_CERTS")
 """OpenSSL, Go and .NET read the first."""
+_OF_OTHER_CLIENTS = (
+    "REQUESTS_CA_BUNDLE",
+    "CURL_CA_BUNDLE",
+    "AWS_CA_BUNDLE",
+    "GIT_SSL_CAINFO",
+    "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH",
+    "LDAPTLS_CACERT",
+)
 _JAVA_OPTIONS = "_JAVA_OPTIONS"
 """JAVA_TOOL_OPTIONS would replace that of the image, which often sets the heap's size."""
 _MENTIONS_TLS = re.compile(r"(?:ssl|tls)(?!(?:mode)?=(?:false|disable))|rediss:|amqps:|\b5671\b", re.IGNORECASE)
@@ -32,21 +42,29 @@ _SSL_ACROSS_WORDS = re.compile(r"[aeo]ss[lL][aeiou]|[AEO]SSL[AEIOU]")
 """One word ends in ss and the next begins with l, as in ``classloader`` and ``addressList``."""
 
 
-def give_authority(servers: Sequence[OutsideServer], inventory: Inventory, edits: Edits) -> None:
-    """Changes the pods that name one of the servers; all, for a server that only the settings name."""
+def give_authority(
+    servers: Sequence[OutsideServer], described: Sequence[DescribedServer], inventory: Inventory, edits: Edits
+) -> None:
+    """Changes the pods that name one of the servers; all, for a server that only the settings name.
+
+    Any program may have the host of a described server in its code.
+    """
     for workload in inventory.workloads:
         used = [server for server in servers if _may_use(workload, server)]
-        if not used or workload.id.kind not in WORKLOADS or not workload.spec:
+        with_tls = [each for each in described if each.hosts and each.has_tls and is_program(workload, inventory)]
+        if not (used or with_tls) or workload.id.kind not in WORKLOADS or not workload.spec:
             continue
         edits.add(_secret(workload.namespace))
         pod = edits.at(workload.id, *workload.path)
         pod["volumes"] = [*entries(pod.get("volumes")), {"name": _NAME, "secret": {"secretName": _NAME}}]
         for container in workload.containers:
             spec = edits.at(workload.id, *container.path)
-            ca_files = {server.settings.ca_file for server in used if server.settings} - {""}
+            settings = [*(server.settings for server in used), *(server.settings for server in with_tls)]
+            ca_files = {entry.ca_file for entry in settings if entry} - {""}
             _mount(spec, {path for path in ca_files if not _replace_in_volume(PurePosixPath(path), container, pod)})
             variables = dict(_variables(workload, used, inventory))
-            if _may_need_java_trust_store(container, used):
+            variables |= dict.fromkeys(_OF_OTHER_CLIENTS if with_tls else (), str(_CERTIFICATE))
+            if _may_need_java_trust_store(container, used, is_certain=bool(with_tls)):
                 variables[_JAVA_OPTIONS] = f"-Djavax.net.ssl.trustStore={_TRUST_STORE}"
             new = {name: text for name, text in variables.items() if name not in container.variables}
             own = (each for server in used for each in server.connections if each.container is container)
@@ -105,13 +123,13 @@ def _variables(workload: Workload, used: Sequence[OutsideServer], inventory: Inv
         yield name, str(_CERTIFICATE)
 
 
-def _may_need_java_trust_store(container: Container, used: Sequence[OutsideServer]) -> bool:
+def _may_need_java_trust_store(container: Container, used: Sequence[OutsideServer], *, is_certain: bool) -> bool:
     """Only on a sign of TLS: a JVM announces the option, which upsets scripts that read its version."""
     values = (*container.words, *container.variables.values(), *container.files.values())
     text = " ".join((*container.variables, *map(text_of, values)))
     text = _SSL_ACROSS_WORDS.sub(" ", text)
     is_wanted = _MENTIONS_TLS.search(text) or any(server.settings and server.settings.tls for server in used)
-    return bool(is_wanted) and "trustStore" not in text
+    return (is_certain or bool(is_wanted)) and "trustStore" not in text
 
 
 def _set_variables(spec: Object, variables: dict[str, str]) -> None:

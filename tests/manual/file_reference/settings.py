@@ -11,6 +11,7 @@ from sim.support.settings.keys import Text
 from sim.support.settings.load_settings import LoadSettings
 from sim.support.settings.objectives import Objective
 from sim.support.settings.project import Project
+from sim.support.settings.supply_entries import AnswerSettings, SourceSettings
 from sim.support.settings.supply_settings import ServerSettings, SupplySettings
 from sim.support.settings.syncs import Sync
 from sim.support.settings.target_settings import PoolTable, TargetSettings
@@ -79,8 +80,15 @@ Its files must be in or below the folder of the settings. See [Your images and d
 
 {_table(SupplySettings)}
 
+## An entry of `supply.sources`
+{_table(SourceSettings)}
+
 ## An entry of `supply.servers`
 {_table(ServerSettings)}
+
+Each of its `answers` has:
+
+{_table(AnswerSettings)}
 
 {editor}
 The same line works in `pyproject.toml`, but replaces the schema that your editor would use for the rest of that file.

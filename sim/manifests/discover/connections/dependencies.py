@@ -10,7 +10,7 @@ from sim.manifests.discover.connections.hosts import Services, by_name, is_in_cl
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, Workload
-from sim.manifests.discover.supplied import is_supplied
+from sim.manifests.discover.supplied import DESCRIBED_AS, is_supplied
 from sim.manifests.read.values import texts
 from sim.servers.discovered.container import Container, parse_image, text_of
 from sim.servers.stores import STORES
@@ -34,7 +34,7 @@ _SIDECAR = re.compile(r"exporter|metrics|reloader|fluent-?bit|filebeat|promtail"
 def is_program(workload: Workload, inventory: Inventory) -> bool:
     """Neither a server nor one's companion, such as a Sentinel. A sidecar does not count."""
     servers = {server.container.name for server in inventory.servers if server.workload.id == workload.id}
-    if all(container.init for container in workload.containers):
+    if is_supplied(workload.id) or all(container.init for container in workload.containers):
         return False
     main = main_container(workload)
     return main.name not in servers and not any(store.is_companion(main) for store in STORES.values())
@@ -98,10 +98,20 @@ def likely_dependencies(inventory: Inventory, cron_jobs: Collection[ObjectId] = 
     programs = [client for client, workload in workloads.items() if is_program(workload, inventory)]
     selected = {workload.id for service in inventory.services for workload in service.workloads}
     servers = {server.workload.id for server in inventory.servers} & selected & workloads.keys()
-    unnamed = servers.difference(*(named[program] for program in programs))
+    unnamed = unnamed_servers(servers, inventory, (named[program] for program in programs)) & workloads.keys()
     for program in (*programs, *cron_jobs):
         named[program] |= {server for server in unnamed if may_serve(server, program)} - {program}
     return named
+
+
+def unnamed_servers(
+    servers: Iterable[ObjectId], inventory: Inventory, named: Iterable[Collection[ObjectId]]
+) -> set[ObjectId]:
+    """Those that no program has ``named``: of the user's ``servers``, and of those that stand for a host outside."""
+    for_hosts = {each.id for service in inventory.services if service.outside_names for each in service.workloads}
+    # A described server without a host outside serves only another one.
+    for_peers = {each.id for each in inventory.workloads if DESCRIBED_AS in each.labels} - for_hosts
+    return {*servers, *for_hosts}.difference(for_peers, *named)
 
 
 def names_outside_host(workload: Workload, inventory: Inventory) -> bool:
@@ -159,15 +169,19 @@ def _texts(workload: Workload) -> Iterable[str]:
         yield from (variable.text or "" for variable in container.variables.values())
 
 
+def host_names_in(*parts: str) -> set[str]:
+    """The words of these texts that stand where a host does."""
+    hosts = {address.host for part in parts for address in addresses_in(part) if address.host}
+    return hosts | {before or after for before, after in _AS_A_HOST.findall("\n\0".join(parts))}
+
+
 def _hosts_in(written: Iterable[str], workload: Workload, named: Services, outside: Iterable[Service]) -> set[ObjectId]:
     parts = list(written)
     text = "\n\0".join(parts)
-    hosts = {address.host for part in parts for address in addresses_in(part) if address.host}
-    hosts.update(before or after for before, after in _AS_A_HOST.findall(text))
-    services = [resolve(host, workload.namespace, named) for host in hosts]
-    # The name of a host outside is no ordinary word, so it counts wherever it stands.
+    services = [resolve(host, workload.namespace, named) for host in host_names_in(*parts)]
+    # A name with dots is no ordinary word, so it counts wherever it stands.
     for service in outside:
-        is_named = any(_has_name(text, name) for name in service.outside_names)
+        is_named = any(_has_name(text, name) for name in service.outside_names if "." in name)
         if is_named:
             services.append(service)
     return {workload.id for service in services if service for workload in service.workloads}

@@ -38,6 +38,7 @@ _OF_THE_NODES = ("this node", "node affinity", "anti-affinity", "Insufficient")
 _MAKE_SECRETS = ("ExternalSecret", "SealedSecret", "Certificate")
 _MADE_UP_VALUE = re.compile(rf"{re.escape(MARK)}|{MADE_UP.pattern}")
 _CHOOSES_CODE_OR_PATHS = re.compile(r"(?:ENV|ENVIRONMENT|PROFILES?|PATH|PREFIX|ROOT|BASE_URL|PORT)$", re.IGNORECASE)
+_NOT_ANSWERED = re.compile(r"\b501\b|not implemented|sim\.toml has no answer", re.IGNORECASE)
 _MAX_KEYS = 3
 _GUESSED = "it ran with values or servers that sim has guessed"
 _ON_YOUR_CLUSTER = "Verify it on a cluster that has all this, with --context."
@@ -59,7 +60,7 @@ def failed_on_guesses(starts: Iterable[Start], inventory: Inventory) -> set[str]
     by_subject = {start.target: start for start in starts}
     failures = [Failure.of_start(start.target, start.cause) for start in by_subject.values() if start.cause]
     failures = [failure for failure in failures if failure.is_of_the_program]
-    if not any(by_subject[failure.subject].guesses for failure in failures):
+    if not any(by_subject[each.subject].guesses or by_subject[each.subject].missed_hosts for each in failures):
         return set()
     subjects = Subjects(inventory)
     cases = {failure.subject: _Case(failure, by_subject, subjects) for failure in failures}
@@ -250,9 +251,19 @@ class _Case:
             yield Doubt(f"sim has taken its image for a copy of {official}", FOR_A_STAND_IN)
 
     def of_guesses(self) -> Iterator[Doubt]:
+        yield from self._of_missed_hosts()
         for guess in self.start.guesses:
             if doubt := self._of_server(guess) if guess.server else self._of_values(guess):
                 yield doubt
+
+    def _of_missed_hosts(self) -> Iterator[Doubt]:
+        """Many programs report to somebody at their start, so a failure with another cause stays what it is."""
+        failure = self.failure
+        for host in self.start.missed_hosts:
+            may_be_the_cause = failure.may_mean(NETWORK_ERROR, _NOT_ANSWERED) or host in failure.log
+            if may_be_the_cause and not self.is_own_mistake:
+                fix = f"Say what stands for it under [supply.servers.{toml_key(host)}] in sim.toml."
+                yield Doubt(f"it was seen to ask {host} for something that it did not get here", fix)
 
     def _of_server(self, guess: Guess) -> Doubt | None:
         failure = self.failure

@@ -13,6 +13,7 @@ from sim.faults.netfilter import NftablesRule, creation_script, deletion_script
 from sim.manifests.discover.connections.dependencies import is_program, reachable
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
+from sim.manifests.discover.supplied import DESCRIBED_AS, is_supplied
 from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.view import CONTROLLERS
@@ -46,7 +47,7 @@ def select_in_turns(
 
     turns: list[list[Workload]] = []
     targets = []
-    for workload in sorted(workloads, key=lambda workload: survey.server_of(workload) is None):
+    for workload in sorted(workloads, key=lambda workload: not is_a_server(survey, workload)):
         turn = _join_a_turn(turns, workload, conflict)
         targets.append(
             DrillTarget(workload, survey.ready_pod_names(workload), turn=turn, clients=lasting_clients(workload))
@@ -69,18 +70,27 @@ def _join_a_turn(
 def _share_a_client(survey: Survey, first: Workload, second: Workload) -> bool:
     """Whether one application uses both, and at least one is a server. Two applications may be taken away together."""
     is_shared = any(first.id in needed and second.id in needed for needed in survey.needs.values())
-    return is_shared and bool(survey.server_of(first) or survey.server_of(second))
+    return is_shared and (is_a_server(survey, first) or is_a_server(survey, second))
+
+
+def is_a_server(survey: Survey, workload: Workload) -> bool:
+    """Whether sim recognises it as one, or has supplied it."""
+    return survey.server_of(workload) is not None or is_supplied(workload.id)
 
 
 def stands_alone(survey: Survey, workload: Workload) -> bool:
     """Whether it is a server with one pod that no replica or sentinel watches: stopping it starts no failover."""
     members = (member.id for member in survey.inventory.workloads if not is_program(member, survey.inventory))
     is_watched = any(workload.id in survey.named[member_id] for member_id in members)
-    return survey.server_of(workload) is not None and workload.replicas == 1 and not is_watched
+    return is_supplied(workload.id) or (
+        survey.server_of(workload) is not None and workload.replicas == 1 and not is_watched
+    )
 
 
 def can_be_scaled_to_zero(survey: Survey, workload: Workload) -> bool:
     """Whether it can be scaled to 0 and back, without a failover or the loss of its data."""
+    if DESCRIBED_AS in workload.labels:  # its settings are for local work, and need not keep any data
+        return False
     policy = at(survey.view.controller(workload), "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled")
     if workload.id.kind not in {"Deployment", "StatefulSet"} or policy == "Delete" or workload.created_for:
         return False

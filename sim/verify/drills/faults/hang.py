@@ -37,7 +37,8 @@ def _has_clients(survey: Survey, workload: Workload) -> bool:
 @contextmanager
 def _frozen(platform: Deployed, workload: Workload) -> Iterator[str]:
     """Stops the processes of the workload's server for the block, and yields the evidence."""
-    container = platform.servers_in(workload)[0].container.name
+    servers = platform.servers_in(workload)
+    container = (servers[0].container if servers else workload.containers[0]).name
     pod = next(iter(platform.view.ready_pods(workload)), None)
     if pod is None:
         raise RigError("It had no ready pod.")

@@ -10,6 +10,7 @@ from sim.cluster.probing import killing
 from sim.cluster.resources import Object, name_of
 from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.model import Workload
+from sim.manifests.discover.supplied import DESCRIBED_AS
 from sim.stacks.effects import Effect
 from sim.support.object_id import ObjectId
 from sim.verify.drills.drill import Attempt, Drill, DrillTarget, Hit, Hits, first_pods, first_servers, hit_each
@@ -28,6 +29,8 @@ def _is_a_store(survey: Survey, workload: Workload) -> bool:
 
 
 def _suits(survey: Survey, workload: Workload) -> bool:
+    if DESCRIBED_AS in workload.labels:  # what a server for local work loses says nothing about production's
+        return False
     return _is_a_store(survey, workload) or workload.id in survey.job_processors
 
 

@@ -16,6 +16,7 @@ from sim.verify.drills.drill import Attempt, Drill, Hits
 from sim.verify.drills.faults.dependency import (
     can_be_scaled_to_zero,
     has_stopped,
+    is_a_server,
     refusing,
     scale,
     select_in_turns,
@@ -34,7 +35,7 @@ def _is_needed(survey: Survey, workload: Workload) -> bool:
     Other drills take an application's pods away too, but not for long enough to fail a probe or a client's other paths.
     """
     clients = [client for client in survey.clients_of(workload) if not client.runs_to_completion]
-    if survey.server_of(workload):
+    if is_a_server(survey, workload):
         return bool(clients)
     serves = any(service.leads_to(client) for service in survey.inventory.services for client in clients)
     return serves or any(may_ask_others(container, LIVENESS) for client in clients for container in client.containers)

@@ -97,10 +97,10 @@ class TerminalSection(CausesText):
         self.listing("Supplied", [f"{row.title}: {row.text}" for row in report.supplied])
 
     def supply_draft(self, report: Report) -> None:
-        """Adds the lines that replace the guesses with which a workload did not start, unwrapped."""
+        """Adds the lines for what the pods have missed, and for the guesses with which one did not start, unwrapped."""
         if not report.supply_draft:
             return
-        self._lines += [click.style("To replace what sim has guessed, complete in sim.toml", bold=True)]
+        self._lines += [click.style("For what was missing or guessed, complete in sim.toml", bold=True)]
         self._lines += [*map(printable, report.supply_draft.splitlines()), ""]
 
     def lines_that_accept(self, report: Report, limit: int | None = None) -> None:

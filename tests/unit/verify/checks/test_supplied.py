@@ -20,7 +20,8 @@ from sim.verify.checks.survives.journeys.rules import LOSES_WRITES
 from sim.verify.checks.survives.recovery import NO_RETURN
 from sim.verify.events import operations as ops
 from sim.verify.report.supplied import SuppliedRow, supplied_sentence
-from sim.verify.report.supplied_evidence import settling_lines, with_users
+from sim.verify.report.supplied_evidence import with_users
+from sim.verify.report.supply_draft import settling_lines
 from tests.unit.samples.verifications.verify_live_sample import (
     deployment,
     env,
@@ -40,14 +41,14 @@ GUESSES = [{"holder": "a.b", "keys": ["licence", "token"]}, {"server": "db.examp
 
 def start(workload, reason="", **detail):
     if reason:
-        detail |= {"reason": reason, "message": "", "container": "main", "definite": True, "log": "bad TOKEN"}
+        detail = {"reason": reason, "message": "", "container": "main", "definite": True, "log": "bad TOKEN"} | detail
+    detail.setdefault("stand_ins", [])
     is_application = workload is not SERVER
     return seen(
         ops.START,
         workload,
         ok=not reason,
         part="starts",
-        stand_ins=[],
         own_program=True,
         is_application=is_application,
         **detail,
@@ -86,6 +87,50 @@ def test_it_is_no_pass_if_no_application_has_started():
 def test_a_failure_that_no_guess_explains_is_an_error(failure):
     assert outcomes(step_3(failure), "does-not-start") == [("error", "web")]
     assert not settling_lines([failure], INVENTORY)
+
+
+@pytest.mark.parametrize(
+    ("log", "missed", "verdict"),
+    [
+        ("URLError: [Errno -2] Name or service not known", ["licence.example.org"], "UNKNOWN"),
+        ("HTTPError: 501 Not Implemented", ["licence.example.org"], "UNKNOWN"),
+        ("URLError: [Errno -2] Name or service not known", [], "error"),
+        ("ZeroDivisionError: division by zero", ["telemetry.example.org"], "error"),
+    ],
+)
+def test_a_host_that_it_was_seen_to_miss_explains_only_a_failure_of_that_kind(log, missed, verdict):
+    result, _ = step_3(start(WEB, "CrashLoopBackOff", log=log, missed_hosts=missed), start(OTHER))
+    assert (result.severity if result.status is Status.FAIL else result.status) == verdict
+
+
+def test_a_stand_in_for_a_supplied_server_is_no_pass():
+    assert step_status(step_3(start(SERVER, stand_ins=["main"]), start(WEB)), strict=False) is Status.UNKNOWN
+    assert step_status(step_3(start(SERVER), start(WEB)), strict=False) is Status.PASS
+
+
+def test_the_draft_has_what_any_workload_has_missed_once():
+    def missing(workload, server, **detail):
+        return seen(ops.MISSING, workload, ok=False, part="starts", server=server, **detail)
+
+    source = [{"holder": "web-env", "likely_source": {"compose": "web"}}]
+    observations = [
+        start(WEB, "CrashLoopBackOff", guesses=source),
+        *(missing(workload, "api.example.com") for workload in (WEB, OTHER)),
+        missing(OTHER, "LOGIN_URL", scheme="https", port=443, compose="keycloak"),
+        missing(OTHER, "ldap.example.com", port=1389),
+        missing(OTHER, "pay.example.com", is_supplied=True, method="GET", path='/a"b'),
+    ]
+    draft = settling_lines(observations, INVENTORY)
+    assert tomllib.loads(draft)["supply"] == {
+        "servers": {
+            "api.example.com": {"answers": []},
+            "LOGIN_URL": {"compose": "keycloak"},
+            "ldap.example.com": {"image": "", "port": 1389},
+        },
+        "sources": {"web-env": {"compose": "web"}},
+    }
+    assert "asked for by web, other" in draft
+    assert tomllib.loads(f"a = [{draft.split('#   ')[1].splitlines()[0]}]")["a"][0]["path"] == '/a"b'
 
 
 def test_a_withheld_host_is_no_pass():
