@@ -16,6 +16,7 @@ from sim.servers.postgresql import store as postgresql
 from sim.servers.prometheus import image as prometheus
 from sim.servers.rabbitmq import store as rabbitmq
 from sim.servers.redis import store as redis
+from sim.servers.smtp import store as smtp
 
 _TABLE = (
     rabbitmq.STORE,
@@ -26,6 +27,7 @@ _TABLE = (
     postgresql.STORE,
     mongodb.STORE,
     kafka.STORE,
+    smtp.STORE,
     *UNDRILLED,
 )
 

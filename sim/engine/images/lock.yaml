@@ -469,6 +469,14 @@ components:
         from: Debian trixie packages
         sources: [__init__.py, services/__init__.py, services/prober]
 
+  # Runs beside a supplied S3 or mail server.
+  tls-proxy:
+    software: socat
+    version: [sh, -c, socat -V | grep '^socat version']
+    optional: true
+    build:
+      - {recipe: tls-proxy, software: socat, fidelity: same-software, from: Debian trixie packages}
+
   # The control plane of `sim cluster up`, which builds it when it is missing; `sim images ensure` skips it unless it is
   # named. The documentation names no version.
   kubernetes:

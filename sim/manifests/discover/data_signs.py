@@ -34,7 +34,8 @@ _PRODUCT = re.compile(
 _WITH_EMBEDDED_DATABASE = frozenset({"grafana", "keycloak", "n8n", "metabase", "sonarqube", "nocodb", "kuma"})
 _FORWARDERS = COMPANIONS | {"envoy", "twemproxy", "mcrouter", "socat", "odyssey", "reloader"}
 _CLIENTS = frozenset({"consumer", "producer", "worker", "api", "app", "web", "agent", "gateway", "express", "adapter"})
-_PORTS = {store.port: store.title for store in STORES.values() if store.port != 9000} | {  # PHP-FPM has 9000 too
+_IN_MANIFESTS = [store for store in STORES.values() if not store.is_only_supplied]
+_PORTS = {store.port: store.title for store in _IN_MANIFESTS if store.port != 9000} | {  # PHP-FPM has 9000 too
     1433: "SQL Server",
     1521: "Oracle",
     1883: "MQTT",

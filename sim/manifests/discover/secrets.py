@@ -26,7 +26,7 @@ _NAME_FIELDS = frozenset({"name", "namespace", "kind", "apiVersion"})
 _NAME = re.compile(r"[\w.-]+")
 _MAY_HAVE_SETTINGS = re.compile(r"[=\s@]|://|\":")
 _SERVER_SETTING = re.compile(r"^[ \t]*(([\w-]+)[ =]+[\w-]+)[ \t\r]*$", re.MULTILINE)
-_MADE_UP_HOST = re.compile(rf"(?:http://)?(?:[a-z]+\.)?{re.escape(MADE_UP_DOMAIN)}")
+_MADE_UP_HOST = re.compile(rf"(?:https?://)?(?:[a-z-]+\.)?{re.escape(MADE_UP_DOMAIN)}")
 
 
 @dataclass(slots=True)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
@@ -40,6 +41,8 @@ class Order:
     """A name under which all clients reach it."""
     client_settings: Sequence[str] = field(default=(), repr=False)
     """Of each client, lines of ``name=value``: its scheme, host, options and variables. Names have only a-z and 0-9."""
+    hosts: Sequence[str] = field(default=(), repr=False)
+    """All names that lead to it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -64,6 +67,12 @@ class Setup:
     files: Mapping[str, str] = field(default_factory=dict)
     calls_itself: bool = False
     """By the order's ``host``, also while only its own pod can reach it."""
+    command: tuple[str, ...] = ()
+    """In place of the image's entrypoint."""
+    group: int | None = None
+    """That of an image which does not start as root. It gets the data directory."""
+    web_port: int = 0
+    """Where a developer can look at what the server has."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,14 +86,21 @@ class UrlChange:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Managed:
-    """``names`` and ``roles`` are regular expressions for a word of a variable, a key or a host, in capitals."""
+    """``names`` and ``roles`` are regular expressions for a word of a variable, a key or a host, in capitals.
 
-    names: str
+    A kind with ``Store.conventions`` has neither.
+    """
+
+    software: str = ""
+    """What runs, where the store's title does not say."""
+    names: str = ""
     """The words that name this software, or a provider's service of it."""
-    roles: str
+    roles: str = ""
     """The words that name only its purpose, and so suit other kinds too."""
     scheme: str
     tls: TlsPort | None = None
+    proxied_tls_port: int = 0
+    """For a server that listens either with TLS or without. A proxy in its pod terminates TLS there."""
     authority_variable: str = ""
     """Names the file of trusted certificates, for a client that ignores the system's."""
     url_variable: str
@@ -102,3 +118,9 @@ class Managed:
     loads_sql: bool = False
     lacks: Callable[[str], str] = lambda _client_settings: ""
     """What such a client needs that this server does not have."""
+
+
+def first_lacking(by_sign: Mapping[str, str], client_settings: str) -> str:
+    """For ``Managed.lacks``. Each key is a regular expression for the lines of a client that needs its value."""
+    flags = re.IGNORECASE | re.MULTILINE
+    return next((what for sign, what in by_sign.items() if re.search(sign, client_settings, flags)), "")

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 from sim.servers.discovered.capacity import ConnectionLimit, KeptLog
 from sim.servers.discovered.clustering import Clustering
 from sim.servers.discovered.container import Container, Mount, Value, text_of
+from sim.servers.discovered.conventions import Conventions
 from sim.servers.discovered.corrections import Corrections
 from sim.servers.discovered.inspection import Inspection
 from sim.servers.discovered.login import Credentials
@@ -213,6 +214,10 @@ class Store:
     image: ImageRecipe | None = None
     managed: Managed | None = None
     """None: one outside the cluster is not supplied."""
+    is_only_supplied: bool = False
+    """It is never looked for in the user's manifests."""
+    conventions: Conventions | None = None
+    """How its clients name such a one. None: as they name a database."""
 
     @property
     def kind(self) -> str:

@@ -11,7 +11,9 @@ from sim.servers.discovered.operator import Operator
 from sim.servers.discovered.store import DataDirectory, ImageRecipe, Ledger, Store, directory_of
 from sim.servers.kafka import capacity, listeners
 from sim.servers.kafka.configuration import items, setting
+from sim.servers.kafka.conventions import CONVENTIONS
 from sim.servers.kafka.inspection import INSPECTION
+from sim.servers.kafka.managed import MANAGED
 from sim.servers.kafka.tuning import CLUSTERING, TUNING
 from sim.servers.scratch import SCRATCH
 from sim.topology.resolved_image import ResolvedImage
@@ -91,4 +93,6 @@ STORE = Store(
     image=ImageRecipe(
         "kafka", "kafka", ("apache/kafka",), Path(__file__).with_name("official"), _arguments, cannot_run=_cannot_run
     ),
+    managed=MANAGED,
+    conventions=CONVENTIONS,
 )

@@ -4,8 +4,18 @@ from __future__ import annotations
 
 import json
 import re
+from functools import partial
 
-from sim.servers.discovered.managed import AUTHORITY_FILE, PEM_FILE, Account, Managed, Order, Setup, UrlChange
+from sim.servers.discovered.managed import (
+    AUTHORITY_FILE,
+    PEM_FILE,
+    Account,
+    Managed,
+    Order,
+    Setup,
+    UrlChange,
+    first_lacking,
+)
 
 _PORT = 27017
 _TLS = ("--tlsMode", "allowTLS", "--tlsCertificateKeyFile", PEM_FILE, "--tlsCAFile", AUTHORITY_FILE)
@@ -64,12 +74,6 @@ def _setup(order: Order) -> Setup:
     return Setup(arguments=arguments, files={"/setup.js": script}, calls_itself=True)
 
 
-def _lacks(settings: str) -> str:
-    return next(
-        (what for sign, what in _LACKING.items() if re.search(sign, settings, re.IGNORECASE | re.MULTILINE)), ""
-    )
-
-
 MANAGED = Managed(
     names=r"MONGO(?:DB)?|MONGODB\+SRV|DOCDB|DOCUMENTDB",
     roles="DB|DATABASE",
@@ -82,5 +86,5 @@ MANAGED = Managed(
     version="7.0",
     data_path="/data/db",
     setup=_setup,
-    lacks=_lacks,
+    lacks=partial(first_lacking, _LACKING),
 )

@@ -21,12 +21,13 @@ from sim.servers.discovered.store import (
 )
 from sim.servers.discovered.tuning import Tuning, Unsynced
 from sim.servers.object_store.discovered import seaweedfs
+from sim.servers.object_store.discovered.conventions import CONVENTIONS, PORT
 from sim.servers.object_store.discovered.inspection import INSPECTION
+from sim.servers.object_store.discovered.managed import MANAGED
 
 DATA_PATH = "/data"
 
 SCRATCH_BUCKET = "sim-verify"
-_PORT = 9000
 _DRIVE = re.compile(r"\bserver\s+(?:--\S+\s+(?:[^/\s]\S*\s+)?)*(?:https?://[^/\s]+)?(/[\w./-]+)(\{?)")
 
 
@@ -36,7 +37,7 @@ def _listener(container: Container) -> Listener | None:
     given = listener_at(container.option("address") or container.variable("MINIO_API_PORT_NUMBER", "MINIO_ADDRESS"))
     certified = any(each.path.endswith("/certs") and each.kind in {"secret", "projected"} for each in container.mounts)
     if certified or text_of(container.variable("MINIO_SCHEME")) == "https":
-        return Listener(given.port if given else _PORT, ONLY_TLS)
+        return Listener(given.port if given else PORT, ONLY_TLS)
     return given
 
 
@@ -73,7 +74,7 @@ STORE = Store(
     title="the object store",
     section=TopologySection.OBJECT_STORE,
     images=("minio", "versitygw", "seaweedfs"),
-    port=_PORT,
+    port=PORT,
     other_ports=(9001, 9090),
     programs=r"\bserver\b|versitygw",
     tools=("mc",),
@@ -92,4 +93,6 @@ STORE = Store(
         Path(__file__).with_name("official"),
         tools=(("CLIENT", "object-store-client"),),
     ),
+    managed=MANAGED,
+    conventions=CONVENTIONS,
 )

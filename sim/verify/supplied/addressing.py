@@ -16,6 +16,7 @@ from sim.manifests.read.encrypted import generated_password
 from sim.servers.discovered.container import Container, parse_image, text_of
 from sim.servers.discovered.managed import Account
 from sim.support.settings.supply_settings import ServerSettings
+from sim.verify.supplied.by_convention import addressed, usual_values
 from sim.verify.supplied.connections import ConnectionFinder, OutsideConnection, mentioned_store
 from sim.verify.supplied.drafts import Drafts, SecretDraft
 from sim.verify.supplied.guessing import MANAGED
@@ -62,6 +63,15 @@ class Addressing:
                         names = self._usual_addresses(container, draft, connections)
                     for name in set(names) - container.variables.keys():
                         draft.make_up(name, made_up_value(name))
+        for connection in connections:
+            self._settle_usual_values(connection)
+
+    def _settle_usual_values(self, connection: OutsideConnection) -> None:
+        """Before the addresses: a protocol decides on the port."""
+        conventions = connection.store.conventions
+        for value, text in usual_values(connection.container, conventions) if conventions else ():
+            if (draft := self.drafts.of(value)) and self.drafts.is_open(value):
+                draft.settle(value.key, text)
 
     def _usual_addresses(
         self, container: Container, draft: SecretDraft, connections: Sequence[OutsideConnection]
@@ -79,14 +89,15 @@ class Addressing:
         host, managed = connection.address.host, MANAGED[connection.store.name]
         if server := self._server_in_cluster(connection, inventory):
             return _address_of(server)
+        port = needs.chosen_port if (needs := connection.needs) else connection.store.port
         if host:
             account = connection.address.account
             database = managed.defaults.database or account.database
-            return Address(host, connection.store.port, account=replace(account, database=database))
+            return Address(host, port, account=replace(account, database=database))
         # One server of a kind for all: a queue must be shared. Each image has a database of its own.
         image = re.sub(r"\W", "_", parse_image(connection.workload.containers[0].image).name)
         account = Account("app", generated_password(), managed.defaults.database or image[:_MAX_DATABASE_NAME_LENGTH])
-        return Address(f"{connection.store.name}.{MADE_UP_DOMAIN}", connection.store.port, account=account)
+        return Address(f"{connection.store.name}.{MADE_UP_DOMAIN}", port, account=account)
 
     def _server_in_cluster(self, connection: OutsideConnection, inventory: Inventory) -> Server | None:
         """The one that its host names. For an open host: the most likely one of that kind in its namespace."""
@@ -114,6 +125,10 @@ class Addressing:
             ConnectionPart.PASSWORD: account.password,
             ConnectionPart.DATABASE: account.database,
         }
+        if conventions := connection.store.conventions:
+            texts[ConnectionPart.HOST] = conventions.address_text(
+                addressed(connection.client, connection.variable, address)
+            )
         is_in_manifests = bool(connection.address.host) and address.host != connection.address.host
         for role, value in connection.parts.items():
             draft = self.drafts.of(value)

@@ -10,12 +10,14 @@ from sim.manifests.discover.connections.addresses import Address, addresses_in, 
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.servers.discovered.container import Container, Value, text_of
+from sim.servers.discovered.conventions import ClientConfiguration, Needs
 from sim.servers.discovered.managed import Account
 from sim.servers.discovered.store import Store
 from sim.servers.stores import STORES
 from sim.support.settings.supply_settings import ServerSettings
+from sim.verify.supplied.by_convention import ConventionReader, FoundAddress, addressed, configuration_of
 from sim.verify.supplied.guessing import MANAGED, Clues, KindGuess, guess_kind, store_named, stores_for_purpose
-from sim.verify.supplied.names import ConnectionPart, read_name, words_of
+from sim.verify.supplied.names import ConnectionPart, plain_name, read_name, words_of
 
 _COMMENT = re.compile(r"^[ \t]*(?:#|//|;).*", re.MULTILINE)
 _BESIDE_AN_ADDRESS = (
@@ -31,13 +33,16 @@ _SCHEMES_OF_ANY_KIND = frozenset({"", "tcp", "tls", "ssl", "ecto"})
 _MEANS_TLS = frozenset({"true", "1", "yes", "on", "tls", "ssl", "rediss", "amqps"})
 _NO_PASSWORD = frozenset({"null", "(null)"})
 """Laravel's words for it."""
+_MAY_NAME_A_HOST = re.compile(r"([A-Z0-9]+)_(?:IP|SERVICE)$")
+_IMPLIED_HOST = "SIM_SUPPLIED_HOST"
+"""No program reads it. It shows which server a container needs whose manifest names none."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OutsideConnection:
-    """``variable`` has its address; it is empty for a URL in a command or a file. ``parts`` are where each is set.
+    """``variable`` has its address; it is empty for a URL in a command or a file, and for an implied host.
 
-    Without a host in ``address``, that is still to be chosen.
+    ``parts`` are where each is set. Without a host in ``address``, that is still to be chosen.
     """
 
     workload: Workload
@@ -60,14 +65,38 @@ class OutsideConnection:
         return found.expand(change.replacement) if change and (found := re.fullmatch(change.pattern, url)) else ""
 
     @property
+    def client(self) -> ClientConfiguration:
+        return addressed(configuration_of(self.container), self.variable, self.address)
+
+    @property
+    def needs(self) -> Needs | None:
+        """None for a kind without conventions."""
+        return self.store.conventions.needs(self.client) if self.store.conventions else None
+
+    @property
+    def changed_variables(self) -> dict[str, str]:
+        """What its container must have for a supplied server, beside or in place of its own."""
+        changed = dict(needs.variables) if (needs := self.needs) else {}
+        if self.changed_url:
+            changed[self.variable] = self.changed_url
+        if self.source.text is None:
+            changed[_IMPLIED_HOST] = self.address.host
+        return changed
+
+    @property
     def settings(self) -> str:
         """As in ``Order.client_settings``. The variables are those that speak of its kind."""
         address = next(iter(addresses_in(self.changed_url)), self.address)
         pairs = [("scheme", address.scheme), ("host", address.host), *address.options.items()]
         for name, value in self.container.variables.items():
-            if self.store.kind in _kinds_meant(tuple(words_of(name))) and "://" not in text_of(value):
+            if self._is_about_its_kind(name) and "://" not in text_of(value):
                 pairs.append(("".join(words_of(name)).lower(), text_of(value)))
         return "\n".join(f"{name}={text}" for name, text in pairs)
+
+    def _is_about_its_kind(self, variable: str) -> bool:
+        if conventions := self.store.conventions:
+            return bool(re.search(conventions.about, plain_name(variable)))
+        return self.store.kind in _kinds_meant(tuple(words_of(variable)))
 
     @property
     def begins_with_tls(self) -> bool:
@@ -94,14 +123,41 @@ class ConnectionFinder:
                 yield from filter(None, self._of_container(workload, container))
 
     def _of_container(self, workload: Workload, container: Container) -> Iterator[OutsideConnection | None]:
+        reader = ConventionReader(container, self.settings, self.is_open)
+        conventional: list[FoundAddress] = []
         for name in container.variables:
             value = container.variable(name.removesuffix("_FILE")) or Value(None)
-            for role, address in self._addresses_in(name, value):
-                yield self._connection(workload, container, name, {role: value}, address)
+            if in_variable := reader.in_variable(name):
+                conventional += in_variable
+            elif name in self.settings or not _has_another_meaning(name, container):
+                for role, address in self._addresses_in(name, value):
+                    yield self._connection(workload, container, name, {role: value}, address)
         for value in (*container.words, *container.files.values()):
             for address in addresses_in(_COMMENT.sub("", text_of(value))):
-                if address.host:
+                if address.host and (in_text := reader.in_text(value, address)):
+                    conventional.append(in_text)
+                elif address.host:
                     yield self._connection(workload, container, "", {ConnectionPart.URL: value}, address)
+        conventional += (
+            found for found in reader.implied() if all(each.store is not found.store for each in conventional)
+        )
+        for found in filter(reader.is_used, conventional):
+            yield self._by_convention(workload, container, found)
+
+    def _by_convention(self, workload: Workload, container: Container, found: FoundAddress) -> OutsideConnection | None:
+        """None in a server of that kind, whose variables have its own addresses and buckets."""
+        own = (server.store for server in self.inventory.servers if server.container is container)
+        if found.store in own or found.store.is_companion(container):
+            return None
+        return OutsideConnection(
+            workload=workload,
+            container=container,
+            variable=found.variable,
+            address=found.address,
+            parts=found.parts,
+            store=found.store,
+            kind_is_guess=False,
+        )
 
     def _addresses_in(self, variable: str, value: Value) -> Iterator[tuple[ConnectionPart, Address]]:
         name, text = read_name(variable), text_of(value)
@@ -176,6 +232,17 @@ class ConnectionFinder:
         own = (text for each in workload.containers for text in (*each.variables, each.image, each.command_line))
         servers = self.inventory.servers
         return [*own, *(server.software for server in servers if server.workload.namespace == workload.namespace)]
+
+
+def _has_another_meaning(variable: str, container: Container) -> bool:
+    """``DB_IP`` and ``DB_SERVICE`` have a host, but not beside ``DB_HOST``. ``DB_ALLOWED_IP`` never has."""
+    ending = _MAY_NAME_A_HOST.search(plain_name(variable))
+    if ending is None or "://" in text_of(container.variables[variable]):
+        return False
+    kinds = _kinds_meant((ending[1],))
+    prefix = read_name(variable).prefix
+    others = (read_name(name) for name in container.variables if not _MAY_NAME_A_HOST.search(plain_name(name)))
+    return not kinds or any(other.role in _ADDRESSES and other.prefix == prefix for other in others)
 
 
 def _beside(container: Container, prefix: tuple[str, ...], role: ConnectionPart) -> Value | None:

@@ -12,15 +12,16 @@ from sim.servers.stores import STORES
 from sim.verify.supplied.names import words_of
 
 MANAGED: Mapping[str, Managed] = {name: store.managed for name, store in STORES.items() if store.managed}
+_GUESSED = {name: managed for name, managed in MANAGED.items() if STORES[name].conventions is None}
 MOST_COMMON_DATABASE = "postgresql"
 _SOMETHING_ELSE = re.compile(
     r"COSMOS(?:DB)?|DYNAMO(?:DB)?|MSSQL|SQLSERVER|SQLSRV|WINDOWS|ORACLE|SQLITE3?|H2|CASSANDRA"
     r"|CLICKHOUSE|ELASTIC(?:SEARCH)?|OPENSEARCH|INFLUX(?:DB)?|NEO4J|COUCH(?:DB)?|NATS|MQTT|ACTIVEMQ|SQS"
-    r"|MEMCACHED?|SMTP|LDAP|S3"
+    r"|MEMCACHED?|LDAP|S3"
 )
 _OTHER_INTERFACE = frozenset({"SENTINEL", "SENTINELS", "MANAGEMENT", "EXPORTER", "METRICS", "HTTP", "API", "UI"})
-_NOT_SUPPLIED = {name.upper(): store.port for name, store in STORES.items() if not store.managed}
-_OTHER_PORTS = frozenset({80, 443, 1433, 1521, 1883, 11211, 26379, *_NOT_SUPPLIED.values()})
+_NOT_GUESSED = {name.upper(): store.port for name, store in STORES.items() if name not in _GUESSED}
+_OTHER_PORTS = frozenset({80, 443, 1433, 1521, 1883, 11211, 26379, *_NOT_GUESSED.values()})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,7 +53,7 @@ class KindGuess:
 def store_named(words: Iterable[str]) -> Store | None:
     """The kind that the last of the words which names one does: ``WORDPRESS_REDIS_HOST`` is a Redis."""
     for word in reversed(list(words)):
-        for name, managed in MANAGED.items():
+        for name, managed in _GUESSED.items():
             if re.fullmatch(managed.names, word):
                 return STORES[name]
     return None
@@ -60,16 +61,16 @@ def store_named(words: Iterable[str]) -> Store | None:
 
 def stores_for_purpose(words: Collection[str]) -> list[Store]:
     """The kinds that suit a word such as DB, the most common first."""
-    names = [name for name, managed in MANAGED.items() if any(re.fullmatch(managed.roles, word) for word in words)]
+    names = [name for name, managed in _GUESSED.items() if any(re.fullmatch(managed.roles, word) for word in words)]
     return [STORES[name] for name in sorted(names, key=lambda name: name != MOST_COMMON_DATABASE)]
 
 
 def guess_kind(clues: Clues) -> KindGuess | None:
-    """None for what is no server, or one of a kind that sim does not supply."""
+    """None for what is no server, or one of a kind that sim does not supply or does not guess."""
     driver, prefix = words_of(clues.driver), list(clues.prefix)
     if _names_something_else(driver + prefix) or _OTHER_INTERFACE.intersection(prefix) or clues.port in _OTHER_PORTS:
         return None
-    by_port = next((STORES[name] for name in MANAGED if STORES[name].port == clues.port), None)
+    by_port = next((STORES[name] for name in _GUESSED if STORES[name].port == clues.port), None)
     host = words_of(clues.host)
     suited = stores_for_purpose(prefix)
     named = store_named(driver) or store_named(prefix)
@@ -95,5 +96,5 @@ def _may_be_meant(store: Store, suited: Sequence[Store], clues: Clues) -> bool:
 
 
 def _names_something_else(words: Iterable[str]) -> bool:
-    others = (word for word in words if word in _NOT_SUPPLIED or _SOMETHING_ELSE.fullmatch(word))
+    others = (word for word in words if word in _NOT_GUESSED or _SOMETHING_ELSE.fullmatch(word))
     return any(store_named([word]) is None for word in others)

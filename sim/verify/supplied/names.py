@@ -19,7 +19,7 @@ class ConnectionPart(StrEnum):
     USER = "USER_?NAME|USER|LOGIN"
     PASSWORD = "PASSWORD|PASSWD|PASS|PWD|AUTH_TOKEN|AUTH"  # noqa: S105 - names
     VIRTUAL_HOST = "VHOST|VIRTUAL_HOST"
-    HOST = "HOST_?NAME|HOSTS?|ADDRS?|ADDRESS(?:ES)?|ENDPOINT|SERVER"
+    HOST = "HOST_?NAME|HOSTS?|ADDRS?|ADDRESS(?:ES)?|ENDPOINT|SERVER|IP|SERVICE"
     PORT = "PORT|PORT_NUMBER"
     DATABASE = "DBNAME|DATABASE|DB|NAME"
     DRIVER = "ENGINE|TYPE|DRIVER|ADAPTER|CONNECTION|CLIENT|DIALECT|VENDOR"
@@ -40,9 +40,15 @@ def words_of(text: str) -> list[str]:
 
 
 @lru_cache(maxsize=4096)
+def plain_name(name: str) -> str:
+    """``spring.mail.host`` is ``SPRING_MAIL_HOST``."""
+    return "_".join(words_of(name))
+
+
+@lru_cache(maxsize=4096)
 def read_name(name: str) -> Name:
     """A name that ends in ``_FILE`` is read like that of the value in the file."""
-    joined = "_".join(words_of(name)).removesuffix("_FILE")
+    joined = plain_name(name).removesuffix("_FILE")
     if entry := DOTNET_CONNECTION.search(joined):
         words = words_of(joined[entry.end() :])
         return Name(ConnectionPart.URL, (*words, "DB") if "DEFAULT" in words else tuple(words))

@@ -8,6 +8,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
 
+from cryptography.hazmat.primitives import serialization
+
 from sim.cluster.cluster import SERVICE_SUBNET
 from sim.cluster.resources import Object
 from sim.errors import BadInput
@@ -23,8 +25,9 @@ from sim.servers.discovered.managed import (
     Order,
     Setup,
 )
+from sim.support.generated import generated
 from sim.support.object_id import ObjectId
-from sim.verify.supplied.authority import authority_certificate, issue
+from sim.verify.supplied.authority import KeyPair, authority_certificate, issue
 from sim.verify.supplied.connections import OutsideConnection
 from sim.verify.supplied.given import read_dump
 from sim.verify.supplied.guessing import MANAGED
@@ -36,6 +39,7 @@ _MAX_SERVERS = 200
 _DUMP_PART_BYTES = 700_000
 _LABEL = "sim.local/supplied"
 _PASSWORD = "password"  # noqa: S105 - a key
+_TLS_PROXY_IMAGE = "sim/tls-proxy"
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,19 +64,34 @@ class SuppliedServer:
         settings = self.outside.settings
         return (settings and settings.version) or MANAGED[self.outside.store.name].version
 
+    @property
+    def software(self) -> str:
+        """With its version, unless its image has no numbered tags."""
+        store = self.outside.store
+        name = MANAGED[store.name].software or store.title
+        return name if self.version == "latest" else f"{name} {self.version}"
+
     def objects(self) -> list[Object]:
         """Raises BadInput for a dump that cannot be loaded."""
         parts = self._dump_parts()
         challenged = [each.address.account for each in self.outside.connections if _insists_on_scram(each)]
         settings = [each.settings for each in self.outside.connections]
+        hosts = list(dict.fromkeys((*self.outside.hosts, self.host)))
         order = Order(
-            self.outside.accounts, generated_password(), self.version, bool(parts), challenged, self.host, settings
+            self.outside.accounts,
+            generated_password(),
+            self.version,
+            bool(parts),
+            challenged,
+            self.host,
+            settings,
+            hosts,
         )
         setup = MANAGED[self.outside.store.name].setup(order)
-        pair = issue(*self.outside.hosts)
+        pair = issue(*hosts)
         tls = {AUTHORITY_FILE: authority_certificate(), CERTIFICATE_FILE: pair.certificate, KEY_FILE: pair.key}
-        if PEM_FILE in setup.arguments:
-            tls[PEM_FILE] = pair.key + pair.certificate
+        if any(PEM_FILE in text for text in (*setup.arguments, *setup.files.values())):
+            tls[PEM_FILE] = _in_one_file(pair)
         setup = replace(setup, files={**setup.files, **tls})
         files = {PurePosixPath(path).name: text for path, text in setup.files.items()}
         return [
@@ -126,7 +145,7 @@ class SuppliedServer:
             mounts.append({"name": "dump", "mountPath": DUMP_DIRECTORY})
             sources = [{"configMap": {"name": name}} for name in dump_parts]
             volumes.append({"name": "dump", "projected": {"sources": sources}})
-        container = {
+        container: Object = {
             "name": store.name,
             "image": managed.image.format(version=self.version),
             "args": list(setup.arguments),
@@ -134,9 +153,17 @@ class SuppliedServer:
             "ports": [{"containerPort": store.port}],
             "volumeMounts": mounts,
         }
+        if setup.command:
+            container["command"] = list(setup.command)
+        if setup.web_port:
+            container["ports"].append({"name": "web", "containerPort": setup.web_port})
         claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "10Gi"}}}
         labels = {_LABEL: self.name}
-        pod = {"enableServiceLinks": False, "containers": [container], "volumes": volumes}
+        pod: Object = {"enableServiceLinks": False, "containers": [container], "volumes": volumes}
+        if managed.proxied_tls_port:
+            pod["containers"].append(_tls_proxy(managed.proxied_tls_port, store.port))
+        if setup.group is not None:
+            pod["securityContext"] = {"fsGroup": setup.group}
         if setup.calls_itself:
             pod["hostAliases"] = [{"ip": "127.0.0.1", "hostnames": [self.host]}]
         spec = {
@@ -146,6 +173,29 @@ class SuppliedServer:
             "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
         }
         return self._object("apps/v1", "StatefulSet", self.name) | {"spec": spec}
+
+
+def _tls_proxy(port: int, plain_port: int) -> Object:
+    """The container that terminates TLS for the server beside it."""
+    files = f"cert={CERTIFICATE_FILE},key={KEY_FILE}"
+    listen = f"OPENSSL-LISTEN:{port},{files},verify=0,fork,reuseaddr,nodelay,backlog=1024"
+    mounts = [
+        {"name": "setup", "mountPath": path, "subPath": PurePosixPath(path).name}
+        for path in (CERTIFICATE_FILE, KEY_FILE)
+    ]
+    command = ["socat", listen, f"TCP:127.0.0.1:{plain_port},nodelay"]
+    return {"name": "tls", "image": _TLS_PROXY_IMAGE, "command": command, "volumeMounts": mounts}
+
+
+def _in_one_file(pair: KeyPair) -> str:
+    """With the key in PKCS #8, the only form that Java reads. It counts as generated, so no digest depends on it."""
+
+    def convert() -> str:
+        key = serialization.load_pem_private_key(pair.key.encode(), None)
+        form = serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
+        return pair.certificate + key.private_bytes(*form).decode()
+
+    return generated(f"one file with {pair.certificate}", convert)
 
 
 def _insists_on_scram(connection: OutsideConnection) -> bool:

@@ -265,7 +265,9 @@ RULES = (
         "the PVC is mounted at another path. A Redis "
         "without a volume, or with saving turned off, counts as a cache. PostgreSQL 18 and later does not start "
         "with a volume at `/var/lib/postgresql/data` unless `PGDATA` is set: that is an error for the official image "
-        "with a numbered tag. Checked: " + ", ".join(store.title for store in STORES.values()) + ".",
+        "with a numbered tag. Checked: "
+        + ", ".join(store.title for store in STORES.values() if not store.is_only_supplied)
+        + ".",
         reason="A node drain, an eviction or any rollout replaces the pod, and the new one starts with an empty "
         "data directory.",
         fix="Dump the data, mount a PersistentVolumeClaim there, and restore it. A Deployment also needs the "

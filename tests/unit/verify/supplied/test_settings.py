@@ -35,7 +35,7 @@ def test_a_mistake_is_named_with_its_line(tmp_path, text, message):
     assert "123456" not in str(raised.value)
 
 
-@pytest.mark.parametrize("kind", ["'mongo'", "''", "8", "['mysql']", "'kafka'"])
+@pytest.mark.parametrize("kind", ["'mongo'", "''", "8", "['mysql']", "'cassandra'"])
 def test_a_kind_that_is_not_supplied_is_named_with_its_line(tmp_path, monkeypatch, kind):
     settings = f'# kind = 1\n[supply.servers.A]\nkind = "mysql"\n[supply.servers.B]\nkind = {kind}'
     message = f"sim.toml:5: supply.servers.B.kind cannot be {kind}."
