@@ -60,7 +60,7 @@ class ServerSettings:
         Key(
             bool,
             "true",
-            "Whether the clients of a Redis or RabbitMQ connect with TLS. Default: as their variables say.",
+            "Whether its clients begin their connections with TLS. Default: as their variables say.",
         ),
     ] = None
     ca_file: Annotated[
@@ -77,7 +77,7 @@ class ServerSettings:
     password: Annotated[str, Key(str, '"only-for-tests"', "The password of that account.", parse=_password)] = field(
         default="", repr=False
     )
-    database: Annotated[str, Key(Text, '"orders"', "The database or virtual host of that account.")] = ""
+    database: Annotated[str, Key(Text, '"orders"', "The database, virtual host, bucket or topic of that account.")] = ""
 
 
 class SupplySettings(Confidential, frozen=True):

@@ -135,7 +135,7 @@ def _add_servers(servers: Sequence[SuppliedServer], inventory: Inventory, edits:
     for server in servers:
         outside = server.outside
         edits.add(*server.objects())
-        detail = f"{outside.store.title} {server.version} for {outside.key}"
+        detail = f"{server.software} for {outside.key}"
         if outside.connections and all(connection.kind_is_guess for connection in outside.connections):
             detail += " (its kind is a guess)"
         if outside.settings and outside.settings.load:

@@ -50,7 +50,7 @@ def give_authority(servers: Sequence[OutsideServer], inventory: Inventory, edits
                 variables[_JAVA_OPTIONS] = f"-Djavax.net.ssl.trustStore={_TRUST_STORE}"
             new = {name: text for name, text in variables.items() if name not in container.variables}
             own = (each for server in used for each in server.connections if each.container is container)
-            _set_variables(spec, new | {each.variable: each.changed_url for each in own if each.changed_url})
+            _set_variables(spec, new | {name: text for each in own for name, text in each.changed_variables.items()})
 
 
 def _may_use(workload: Workload, server: OutsideServer) -> bool:
@@ -111,6 +111,7 @@ def _may_need_java_trust_store(container: Container, used: Sequence[OutsideServe
     text = " ".join((*container.variables, *map(text_of, values)))
     text = _SSL_ACROSS_WORDS.sub(" ", text)
     is_wanted = _MENTIONS_TLS.search(text) or any(server.settings and server.settings.tls for server in used)
+    is_wanted = is_wanted or any(needs.may_use_tls for server in used for needs in server.needs)
     return bool(is_wanted) and "trustStore" not in text
 
 

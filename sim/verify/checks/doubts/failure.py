@@ -27,7 +27,8 @@ UNTRUSTED_CERTIFICATE = re.compile(
 TLS_ERROR = re.compile(r"\b(?:ssl|tls)|handshake", re.IGNORECASE)
 FROM_A_SERVER = re.compile(
     r"sql|postg|psyc|\bpg|maria|redis|amqp|rabbit|pika|jdbc|pdo|database|\bdb\b|driver|dialect|extension|schema|table"
-    r"|relation|\brows?\b|record|queue|exchange|vhost|auth|login|password|access.(?:denied|refused)|privilege|protocol",
+    r"|relation|\brows?\b|record|queue|exchange|vhost|auth|login|password|access.(?:denied|refused)|privilege|protocol"
+    r"|kafka|broker|topic|smtp|bucket|\bs3\b|nosuchkey|(?:get|head|put).?object",
     re.IGNORECASE,
 )
 _BROKEN_COMMAND = re.compile(
