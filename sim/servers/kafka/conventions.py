@@ -57,11 +57,12 @@ def _topics(client: ClientConfiguration) -> Iterator[str]:
 
 def _protocol(client: ClientConfiguration, *, has_login: bool) -> str:
     """As the client states it. Else a login means TLS too, as it does with every provider."""
-    written = (text.upper().replace("-", "_") for text in (*client.texts(_PROTOCOL), client.scheme))
+    written = (re.sub("SASL[-_]?", "SASL_", text.upper()) for text in (*client.texts(_PROTOCOL), client.scheme))
     stated = next((text for text in written if text in OWN_PORTS), "")
     uses_sasl = stated.startswith("SASL") if stated else has_login and client.flag(r"SASL(?:_ENABLED?)?$") is not False
     signs = (client.tls, stated.endswith("SSL") if stated else None, client.flag(_TLS))
-    is_likely = uses_sasl or client.port in _PROVIDERS_TLS_PORTS or bool(client.names(_TLS_FILE))
+    has_tls_url = "+ssl://" in client.variables.get(client.variable, "")
+    is_likely = uses_sasl or has_tls_url or client.port in _PROVIDERS_TLS_PORTS or bool(client.names(_TLS_FILE))
     uses_tls = next((sign for sign in signs if sign is not None), is_likely)
     return ("SASL_" if uses_sasl else "") + ("SSL" if uses_tls else "PLAINTEXT")
 

@@ -11,7 +11,7 @@ PORT, TLS_PORT, WEB_PORT = 25, 465, 8025
 _SUBMISSION_PORT = 587
 _STARTTLS_PORTS = (PORT, _SUBMISSION_PORT, 2525, 2587)
 _TLS_PORTS = (TLS_PORT, 2465)
-_FOR_READING_MAIL = frozenset({110, 143, 993, 995})
+_NOT_FOR_SMTP = frozenset({80, 110, 143, 443, 993, 995, 8080})
 _MAIL = r"(?:^|_)(?:SMTP|E?MAIL|MAILER)_"
 _HOST = r"(?:(?:SERVER|RELAY)_?)?(?:(?:SMART)?HOST(?:_?NAME)?|SERVER|RELAY)"
 _URL = r"(?:CONNECTION_)?(?:UR[LI]|DSN)"
@@ -37,7 +37,7 @@ def _is_address(client: ClientConfiguration) -> bool:
 def _is_unused(client: ClientConfiguration) -> bool:
     has_other_driver = bool(_OTHER_DRIVER.search(client.text(_DRIVER)))
     is_off = client.is_switched_off("SMTP|E?MAILS?|MAILER", client.variable)
-    return has_other_driver or is_off or client.port in _FOR_READING_MAIL
+    return has_other_driver or is_off or client.port in _NOT_FOR_SMTP
 
 
 def _needs(client: ClientConfiguration) -> Needs:

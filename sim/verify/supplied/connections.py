@@ -34,7 +34,7 @@ _MEANS_TLS = frozenset({"true", "1", "yes", "on", "tls", "ssl", "rediss", "amqps
 _NO_PASSWORD = frozenset({"null", "(null)"})
 """Laravel's words for it."""
 _MAY_NAME_A_HOST = re.compile(r"([A-Z0-9]+)_(?:IP|SERVICE)$")
-_IMPLIED_HOST = "SIM_SUPPLIED_HOST"
+_IMPLIED_HOST = "SIM_SUPPLIED_FOR"
 """No program reads it. It shows which server a container needs whose manifest names none."""
 
 

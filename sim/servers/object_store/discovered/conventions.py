@@ -18,7 +18,7 @@ _S3 = r"S3|MINIO|R2|OBJECT_?STOR(?:E|AGE)"
 _OF_S3 = rf"(?:^|_)(?:{_S3}|AWS)(?:_|$)"
 _ENDPOINT = r"ENDPOINT(?:_UR[LI]|_OVERRIDE)?"
 _NAMED_ENDPOINT = re.compile(
-    rf"(?:^|_)(?:{_S3})_(?:\w+_)?{_ENDPOINT}$|(?:^|_)ENDPOINT(?:_URL)?_S3$"
+    rf"(?:^|_)(?:{_S3})_(?:\w+_)?(?:{_ENDPOINT}|BUCKET_URL)$|(?:^|_)ENDPOINT(?:_URL)?_S3$"
     rf"|(?:^|_)(?:{_S3})_(?:(?:SERVER|SERVICE|API|STORAGE)_)?(?:UR[LI]|HOST(?:_?NAME)?|SERVER|ADDR(?:ESS)?)$"
 )
 _FOR_BROWSERS = re.compile(r"PUBLIC|EXTERNAL|CDN|ALIAS|BROWSER|CONSOLE|WEBSITE|(?:^|_)STS_")
@@ -64,7 +64,7 @@ def _is_bucket(word: str) -> bool:
 def _is_address(client: ClientConfiguration) -> bool:
     """``STORAGE_ENDPOINT`` is one only beside ``STORAGE_BUCKET``, and ``AWS_ENDPOINT_URL`` beside any bucket."""
     name = client.variable
-    if _FOR_BROWSERS.search(name):
+    if _FOR_BROWSERS.search(name) or _BUCKET_URL.match(client.variables.get(name, "")):
         return False
     if _NAMED_ENDPOINT.search(name):
         return True

@@ -83,6 +83,7 @@ def test_an_endpoint_from_an_absent_secret_leads_to_the_minio_of_the_manifests(t
         ({}, "PLAINTEXT"),
         ({"KAFKA_SSL": "true"}, "SSL"),
         (LOGIN, "SASL_SSL"),
+        ({"Kafka__SecurityProtocol": "SaslPlaintext"}, "SASL_PLAINTEXT"),
         ({**LOGIN, "KAFKA_TLS_ENABLED": "false"}, "SASL_PLAINTEXT"),
         ({**LOGIN, "KAFKA_SECURITY_PROTOCOL": "plaintext"}, "PLAINTEXT"),
         ({"SPRING_KAFKA_PROPERTIES_SASL_JAAS_CONFIG": "M required username='a' password=\"b\";"}, "SASL_SSL"),

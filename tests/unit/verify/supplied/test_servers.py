@@ -74,7 +74,8 @@ def test_the_settings_know_every_kind():
         ({"FILES_ENDPOINT": f"http://{HOST}:8333", "FILES_BUCKET": "files"}, "object-store"),
         ({"S3_BUCKET": "files", "BACKUP_S3_ENABLED": "false"}, "object-store"),
         ({"UPLOADS_BUCKET": "files", "AWS_REGION": "eu-west-1"}, "object-store"),
-        ({"ARCHIVE": "s3://files/2024"}, "object-store"),
+        ({"S3_URL": "s3://files/2024"}, "object-store"),
+        ({"AWS_S3_UPLOAD_BUCKET_URL": f"https://{HOST}"}, "object-store"),
     ],
 )
 def test_a_server_outside_is_supplied_and_its_client_needs_it(tmp_path, variables, kind):
