@@ -92,7 +92,7 @@ class ServerSettings:
     password: Annotated[str, Key(str, '"only-for-tests"', "The password of that account.", parse=_password)] = field(
         default="", repr=False
     )
-    database: Annotated[str, Key(Text, '"orders"', "The database or virtual host of that account.")] = ""
+    database: Annotated[str, Key(Text, '"orders"', "The database, virtual host, bucket or topic of that account.")] = ""
     compose: Annotated[
         str,
         Key(
