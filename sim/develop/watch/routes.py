@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache, cached_property
 from pathlib import Path
 
-from docker.utils.build import PatternMatcher
-
-from sim.engine.images.own_build import ignored_patterns
+from sim.engine.images.ignored_files import Patterns, ignored_in, possible_ignore_files
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.files import SUFFIXES
 from sim.manifests.read.repository import CHART_FILE
@@ -53,7 +50,7 @@ class WatchedFiles:
         own = {*self._read, *self._charts, *(route.sync.path for route in self.routes)}
         own |= {path.resolve() for path in self.named}
         for build in self.builds.values():
-            own |= {build.folder.resolve(), _dockerfile(build)}
+            own |= {build.folder.resolve(), *_recipe_of(build)}
         return {root for root in own if own.isdisjoint(root.parents)}
 
     def is_ignored(self, path: Path) -> bool:
@@ -82,23 +79,24 @@ class WatchedFiles:
     def _routes_of(self, path: Path) -> Iterator[SyncRoute]:
         for route in (route for route in self.routes if path.is_relative_to(route.sync.path)):
             sync, build = route.sync, self.builds.get(route.image)
-            is_wanted = not sync.include or path == sync.path or _matches(sync.include, path, sync.path)
-            is_kept_out = build and (path in _recipe_of(build) or self._is_excluded(path, build))
-            if is_wanted and not is_kept_out and not _matches(sync.ignore, path, sync.path):
+            is_wanted = not sync.include or path == sync.path or _matches(_patterns(sync.include), path, sync.path)
+            is_kept_out = build and (path in _recipe_of(build) or self._is_excluded(path, route.image))
+            if is_wanted and not is_kept_out and not _matches(_patterns(sync.ignore), path, sync.path):
                 yield route
 
     def _images_with(self, path: Path) -> Iterator[str]:
         for image, build in self.builds.items():
-            is_in_context = path.is_relative_to(build.folder.resolve()) and not self._is_excluded(path, build)
+            is_in_context = path.is_relative_to(build.folder.resolve()) and not self._is_excluded(path, image)
             if path in _recipe_of(build) or (is_in_context and not self._is_only_a_manifest(path)):
                 yield image
 
-    def _is_excluded(self, path: Path, build: Build) -> bool:
-        return _matches(self._exclusions[build.folder], path, build.folder.resolve())
+    def _is_excluded(self, path: Path, image: str) -> bool:
+        return _matches(self._exclusions[image], path, self.builds[image].folder.resolve())
 
     @cached_property
-    def _exclusions(self) -> Mapping[Path, Sequence[str]]:
-        return {build.folder: ignored_patterns(build.folder) for build in self.builds.values()}
+    def _exclusions(self) -> Mapping[str, Patterns]:
+        """By image: those of one context may have different ones."""
+        return {image: ignored_in(build) for image, build in self.builds.items()}
 
     def _is_only_a_manifest(self, path: Path) -> bool:
         """A context is often the whole repository. An edit of its manifests, or a report, is no reason for a build."""
@@ -126,24 +124,17 @@ class WatchedFiles:
         return {file.parent for file in self._read if file.name == CHART_FILE}
 
 
-def _matches(patterns: Sequence[str], path: Path, folder: Path) -> bool:
-    """As in ``.dockerignore``, a pattern that matches a folder takes all below it."""
-    with suppress(ValueError):
-        return bool(patterns) and bool(_matcher(tuple(patterns)).matches(str(path.relative_to(folder))))
-    return False
+def _matches(patterns: Patterns, path: Path, folder: Path) -> bool:
+    return path.is_relative_to(folder) and patterns.matches(path.relative_to(folder))
 
 
 @cache
-def _matcher(patterns: tuple[str, ...]) -> PatternMatcher:
-    return PatternMatcher([written for pattern in patterns for written in (pattern, f"{pattern.rstrip('/')}/**")])
-
-
-def _dockerfile(build: Build) -> Path:
-    return (build.folder / build.dockerfile).resolve()
+def _patterns(lines: tuple[str, ...]) -> Patterns:
+    return Patterns(lines)
 
 
 def _recipe_of(build: Build) -> set[Path]:
-    return {_dockerfile(build), build.folder.resolve() / ".dockerignore"}
+    return {file.resolve() for file in (build.folder / build.dockerfile, *possible_ignore_files(build))}
 
 
 def _is_a_report(path: Path) -> bool:

@@ -1,4 +1,4 @@
-"""Builds images with the engine, reports progress, and shows the end of the log when a step fails."""
+"""Builds sim's own images with the engine, reports progress, and shows the end of the log when a step fails."""
 
 from __future__ import annotations
 
@@ -57,14 +57,7 @@ class Builder:
     stop: Event = field(default_factory=new_stop)
 
     def build(
-        self,
-        context: IO[bytes],
-        tag: str,
-        arguments: Mapping[str, str],
-        labels: Mapping[str, str] | None = None,
-        *,
-        dockerfile: str | None = None,
-        target: str | None = None,
+        self, context: IO[bytes], tag: str, arguments: Mapping[str, str], labels: Mapping[str, str] | None = None
     ) -> str:
         """Build and return the new image's content id.
 
@@ -81,8 +74,6 @@ class Builder:
                 network_mode="host",
                 buildargs={**proxy_arguments(), **arguments},
                 labels=dict(labels or {}),
-                dockerfile=dockerfile,
-                target=target,
                 decode=True,
             ):
                 if self.stop.is_set():

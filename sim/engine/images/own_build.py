@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import os
 import re
+import secrets
 import time
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from docker.errors import DockerException
-from docker.utils import tar
 from requests.exceptions import RequestException
 
 from sim.engine.images.base_image import BaseImage
@@ -21,7 +22,7 @@ from sim.engine.images.lock import load_lock
 from sim.engine.images.reference import tag_of
 from sim.engine.images.registry import Registries
 from sim.engine.images.resolution import ImageUnavailableError
-from sim.engine.images.toolchain.buildkit import build_with_buildkit, find_buildx, needs_buildkit
+from sim.engine.images.toolchain.buildkit import build_with_buildkit
 from sim.errors import BadInput, RigError
 from sim.support.durations import elapsed_text
 from sim.support.settings.image_build import Build
@@ -36,7 +37,6 @@ DEBIAN_ARGUMENT = "SIM_DEBIAN_IMAGE"
 """A Dockerfile that declares this argument gets sim's Debian image, which needs no registry."""
 _ASKS_FOR_DEBIAN = re.compile(rf"^\s*ARG\s+{DEBIAN_ARGUMENT}\b", re.MULTILINE | re.IGNORECASE)
 _REPOSITORY = "sim-built"
-_OUTSIDE = ".sim.Dockerfile"
 
 
 def build_own(client: docker.DockerClient, program: Gateway | Service, say: Callable[[str], None]) -> ResolvedImage:
@@ -72,32 +72,24 @@ def build_image(client: docker.DockerClient, name: str, build: Build, say: Calla
 
     Raises OSError when there is no Dockerfile, and ImageUnavailableError.
     """
-    folder, dockerfile = build.folder, Path(os.path.normpath(build.folder / build.dockerfile))
-    text, ignored = dockerfile.read_text(encoding="utf-8", errors="replace"), ignored_patterns(folder)
+    dockerfile = Path(os.path.normpath(build.folder / build.dockerfile))
+    text = dockerfile.read_text(encoding="utf-8-sig", errors="replace")
     say(f"{name}: building {dockerfile}")
-    began_s, builder, arguments = time.monotonic(), Builder(client, say), dict(build.arguments)
-    inside = dockerfile.is_relative_to(folder)
-    file = str(dockerfile.relative_to(folder)) if inside else _OUTSIDE
+    began_s, repository = time.monotonic(), f"{_REPOSITORY}/{name}"
+    # The id that buildx reports is not the engine's with every image store, so the image is found by a tag.
+    unfinished = f"{repository}:building-{secrets.token_hex(6)}"
     try:
-        if DEBIAN_ARGUMENT not in arguments and _ASKS_FOR_DEBIAN.search(text):
-            arguments[DEBIAN_ARGUMENT] = _debian(builder)
-        if needs_buildkit(text) and (buildx := find_buildx(say)):
-            digest = build_with_buildkit(buildx, client, build, text, arguments)
-        else:
-            with tar(str(folder), exclude=ignored, dockerfile=(file, None if inside else text)) as context:
-                digest = builder.build(context, "", arguments, dockerfile=file, target=build.target or None)
+        if DEBIAN_ARGUMENT not in build.arguments and _ASKS_FOR_DEBIAN.search(text):
+            build = replace(build, arguments={**build.arguments, DEBIAN_ARGUMENT: _debian(Builder(client, say))})
+        build_with_buildkit(client, build, text, unfinished, say)
+        digest = str(client.api.inspect_image(unfinished)["Id"])
         version = digest.removeprefix("sha256:")[:12]
-        client.api.tag(digest, f"{_REPOSITORY}/{name}", version)
+        client.api.tag(unfinished, repository, version)
+        client.api.remove_image(unfinished)
     except (DockerException, RequestException, OSError) as error:
         raise ImageUnavailableError(str(error)[:300]) from error
     say(f"{name}: built in {elapsed_text(began_s)}")
-    return f"{_REPOSITORY}/{name}:{version}", digest
-
-
-def ignored_patterns(folder: Path) -> list[str]:
-    file = folder / ".dockerignore"
-    lines = file.read_text(encoding="utf-8", errors="replace").splitlines() if file.is_file() else []
-    return [line for line in map(str.strip, lines) if line and not line.startswith("#")]
+    return f"{repository}:{version}", digest
 
 
 def _debian(builder: Builder) -> str:

@@ -61,6 +61,7 @@ def _meaning(watched, file):
         ("sim.toml", {"apply"}),
         ("docs/deep/page.md", set()),
         ("src/run.log", set()),
+        ("Docs/page.md", {"build"}),
         ("reports/verify/1/verify.json", set()),
     ],
 )
@@ -100,3 +101,9 @@ def test_the_rules_of_compose():
 def test_a_mistake_in_the_settings(written, mistake, said):
     with pytest.raises(BadInput, match=said):
         _now_watched({"sim.toml": _SETTINGS + _SYNC.replace(written, mistake)})
+
+
+def test_a_dockerfile_with_an_ignore_file_of_its_own():
+    watched = _now_watched({"sim.toml": _SETTINGS, "Dockerfile.dockerignore": "local.conf\n"})
+    assert _meaning(watched, "local.conf") == set()
+    assert _meaning(watched, "docs/page.md") == _meaning(watched, "Dockerfile.dockerignore") == {"build"}

@@ -20,8 +20,9 @@ def run_tool(
     environment: Mapping[str, str] | None = None,
     *,
     on_progress: Callable[[str], None] = lambda _errors: None,
+    tail: int = _TAIL,
 ) -> str:
-    """The program's output. Raises ImageUnavailableError: ``failure``, and the end of that output.
+    """The program's output. Raises ImageUnavailableError: ``failure``, and the last ``tail`` characters of it.
 
     ``on_progress`` gets its standard error so far, now and then.
     """
@@ -41,7 +42,7 @@ def run_tool(
             _RUNNING.discard(process)
             process.kill()
     if process.returncode:
-        raise ImageUnavailableError(failure, (errors or output)[-_TAIL:])
+        raise ImageUnavailableError(failure, (errors or output)[-tail:])
     return output
 
 
