@@ -127,6 +127,11 @@ class SupplySettings(Confidential, frozen=True):
             if server.kind_error and server.kind not in kinds:
                 raise BadInput(server.kind_error, next_step=", ".join(kinds))
 
+    def files(self) -> list[Path]:
+        """All that these settings name. They need not exist."""
+        named = [self.env_file, *(server.load for server in self.servers.values())]
+        return [file for file in named if file]
+
 
 def parse_supply(given: object, where: KeyPath) -> SupplySettings:
     """Raises BadInput."""
