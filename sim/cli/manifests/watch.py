@@ -194,6 +194,7 @@ def _watched(plan: Plan) -> WatchedFiles:
         named=[*sources.files, *sources.values, *filter(None, [project.file]), *compose_files_near(sources.folder)],
         builds=paired_builds(inventory, sources.folder, project.build),
         routes=[SyncRoute(sync, workload, container.name, container.image) for sync, workload, container in paired],
+        supplied=project.supply.files(),
     )
 
 

@@ -38,23 +38,28 @@ class Work:
 
 @dataclass(frozen=True)
 class WatchedFiles:
-    """``named`` are the paths, values and settings that the user has named. ``builds`` are by image."""
+    """``named`` are the paths, values and settings that the user has named. ``builds`` are by image.
+
+    ``supplied`` are those of ``supply``. Unlike a manifest, one of them may be part of an image too, as a schema is.
+    """
 
     unit: Unit
     named: Collection[Path]
     builds: Mapping[str, Build]
     routes: Sequence[SyncRoute]
+    supplied: Collection[Path] = ()
 
     @cached_property
     def roots(self) -> set[Path]:
         own = {*self._read, *self._charts, *(route.sync.path for route in self.routes)}
-        own |= {path.resolve() for path in self.named}
+        own |= {path.resolve() for path in (*self.named, *self.supplied)}
         for build in self.builds.values():
             own |= {build.folder.resolve(), *_recipe_of(build)}
         return {root for root in own if own.isdisjoint(root.parents)}
 
     def is_ignored(self, path: Path) -> bool:
-        return not (self._is_manifest(path) or any(self._images_with(path)) or any(self._routes_of(path)))
+        is_applied = self._is_manifest(path) or self._is_supplied(path)
+        return not (is_applied or any(self._images_with(path)) or any(self._routes_of(path)))
 
     def work_for(self, changed: Iterable[Path]) -> Work:
         work = Work()
@@ -64,8 +69,12 @@ class WatchedFiles:
                 work.copies.setdefault(route, set()).add(path)
             work.images.update(image for image in self._images_with(path) if not self._is_copied(image, routes))
             work.has_manifests |= self._is_manifest(path) and (not routes or path in self._read)
+            work.has_manifests |= self._is_supplied(path)
             work.files.add(path)
         return work
+
+    def _is_supplied(self, path: Path) -> bool:
+        return any(path.is_relative_to(supplied.resolve()) for supplied in self.supplied)
 
     def _is_copied(self, image: str, routes: Collection[SyncRoute]) -> bool:
         """Whether each container that runs the image gets the file. Any other needs a new image."""

@@ -107,3 +107,17 @@ def test_a_dockerfile_with_an_ignore_file_of_its_own():
     watched = _now_watched({"sim.toml": _SETTINGS, "Dockerfile.dockerignore": "local.conf\n"})
     assert _meaning(watched, "local.conf") == set()
     assert _meaning(watched, "docs/page.md") == _meaning(watched, "Dockerfile.dockerignore") == {"build"}
+
+
+def test_the_files_of_supply_are_applied_and_still_part_of_an_image():
+    supply = 'supply = {env_file = "docs/test.env", servers = {DB_HOST = {load = "db/schema.sql"}}}\n'
+    watched = _now_watched({"sim.toml": _SETTINGS + supply})
+    assert _meaning(watched, "docs/test.env") == {"apply"}
+    assert _meaning(watched, "db/schema.sql") == {"apply", "build"}
+    assert _meaning(watched, "docs/other.env") == set()
+
+
+def test_a_file_of_supply_is_watched_without_any_build():
+    watched = _now_watched({"sim.toml": 'deployments.dev.paths = ["k8s"]\nsupply.env_file = ".env.test"\n'})
+    assert Path(".env.test").resolve() in watched.roots
+    assert Path.cwd() not in watched.roots
