@@ -150,6 +150,16 @@ def stack_option(command: Command) -> Command:
     )(command)
 
 
+def container_option(command: Command) -> Command:
+    return click.option(
+        "-c",
+        "--container",
+        default="",
+        metavar="NAME",
+        help="Which container of your own pod. Default: that of kubectl's annotation, or else the application's.",
+    )(command)
+
+
 def note_stack(context: click.Context, _option: click.Parameter, stack: str | None) -> str | None:
     """Keeps the named stack for :func:`hint`."""
     context.meta[_NAMED_STACK] = stack

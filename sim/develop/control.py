@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import copy
 import heapq
 import json
 import time
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from datetime import UTC, datetime
 
 import docker
@@ -16,12 +18,12 @@ from sim.clock import SystemClock
 from sim.cluster.inspection.pod_status import has_ended, is_ending, is_ready
 from sim.cluster.pods.control import ClusterControl
 from sim.cluster.pods.server_pods import ServerPods
-from sim.cluster.pods.view import main_status
+from sim.cluster.pods.view import containers_of, main_status
 from sim.cluster.ports.published import published_endpoint
 from sim.cluster.resources import PODS, Object, name_of, namespace_of, uid_of
 from sim.cluster.running import RunningCluster
 from sim.develop.relay_pods import restore_containers
-from sim.develop.workloads import JOB, Workloads
+from sim.develop.workloads import JOB, Workloads, no_such_container
 from sim.engine.container.state import ServerState
 from sim.errors import NeedsDocumentedPlatform, Refused, RigError, Unreachable
 from sim.servers.endpoint import Endpoint
@@ -86,9 +88,27 @@ class WorkloadControl(ClusterControl):
         self.lasting = [server.name for server in plan.servers if server.kind != JOB]
         self._namespaces = self._nodes.namespaces(self.pods.of)
         self._workloads = workloads
+        self._named_container = ""
 
     def spec(self, server: str) -> ServerSpec:
         return self._plan.server(server)
+
+    def container_names(self, server: str) -> list[str]:
+        """Those of its pod, to which admission may have added some; without a pod, those of its manifest."""
+        try:
+            return [container["name"] for container in containers_of(self.pods.of(server))]
+        except Unreachable:
+            return [container.name for container in self._workloads.by_name[self.spec(server).app].containers]
+
+    def in_container(self, server: str, container: str) -> WorkloadControl:
+        """A view in which that server's state, commands and log are those of this container. Raises BadInput."""
+        if container not in (names := self.container_names(server)):
+            raise no_such_container(server, container, names)
+        spec = self.spec(server)
+        view = copy.copy(self)
+        view._plan = replace(self._plan, servers=(replace(spec, facts={**spec.facts, "container": container}),))  # noqa: SLF001 - its own class
+        view._named_container = container  # noqa: SLF001
+        return view
 
     def states(self) -> Mapping[str, str]:
         self.pods.all()
@@ -197,6 +217,8 @@ class WorkloadControl(ClusterControl):
         return []
 
     def _logging_container(self, pod: Object, server: str) -> str:
-        """The init container that it waits for, or else the main one."""
+        """The one that was named, the init container that it waits for, or else the main one."""
+        if self._named_container:
+            return self._named_container
         inits = pod["status"].get("initContainerStatuses", ()) if pod["status"].get("phase") == "Pending" else ()
         return str(next((init for init in inits if not init["ready"]), self._main_container(pod, server))["name"])

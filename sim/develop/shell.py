@@ -22,13 +22,20 @@ _LOAD = '. "$0" && rm -f "$0" && exec "$@"'
 
 
 def run_shell(
-    stack: ManifestStack, name: str, program: Sequence[str], arguments: Sequence[str], *, administrator: bool
+    stack: ManifestStack,
+    name: str,
+    program: Sequence[str],
+    arguments: Sequence[str],
+    *,
+    container: str,
+    administrator: bool,
 ) -> int:
     """Returns the exit code. A ``program`` runs in place of the client, with its variables."""
     spec = server_called(name, stack.plan)
-    server = stack.workloads.main_server(stack.workload_called(name))
+    server = stack.workloads.main_server(stack.workload_called(name), container)
     target = stack.data.primary(server) if server and name != spec.name else spec.name
-    if (now := stack.engine.state(target).state) != "running":
+    engine = stack.engine_for(target, container)
+    if (now := engine.state(target).state) != "running":
         raise Unreachable(f"{target} cannot run a command: its container is {now}.", next_step=f"sim logs {target}")
     command: Sequence[str] = program or ("sh",)
     if server and (developing := developing_of(server.store)) and developing.terminal:
@@ -36,7 +43,7 @@ def run_shell(
         client, variables = developing.terminal(server.port, account)
         file = f"/dev/shm/sim-{secrets.token_hex(8)}"  # noqa: S108 - the pod's own
         exports = "".join(f"export {variable}={shlex.quote(text)}\n" for variable, text in variables.items())
-        stack.engine.execute(target, ("sh", "-c", _SAVE, file), {"SIM_EXPORTS": exports})
+        engine.execute(target, ("sh", "-c", _SAVE, file), {"SIM_EXPORTS": exports})
         command = ("sh", "-c", _LOAD, file, *(program or client))
     elif administrator:
         raise BadInput(f"{spec.name} has no separate administrator account.", next_step="omit --administrator")
@@ -49,7 +56,7 @@ def run_shell(
         raise Unreachable(f"{restart.begun_by} is restarting {target}.", next_step="wait for it, or sim status")
     pod = stack.engine.pods.of(target)
     streams = "-it" if sys.stdin.isatty() and sys.stdout.isatty() else "-i"
-    place = ("-n", namespace_of(pod), name_of(pod), "-c", spec.facts["container"])
+    place = ("-n", namespace_of(pod), name_of(pod), "-c", container or spec.facts["container"])
     kubectl = stack.running.kubectl_command("exec", streams, *place, "--", *command, *arguments)
     # Over WebSockets kubectl sometimes gets output before it expects any, discards it, and prints an error.
     environment = stack.running.kubectl_environment() | {"KUBECTL_REMOTE_COMMAND_WEBSOCKETS": "false"}

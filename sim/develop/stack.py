@@ -20,7 +20,7 @@ from sim.develop.control import WorkloadControl
 from sim.develop.data import ServerData
 from sim.develop.saved import load_deployment, save_deployment
 from sim.develop.variables import LocalVariables
-from sim.develop.workloads import JOB, Workloads
+from sim.develop.workloads import JOB, Workloads, no_such_container
 from sim.engine.connection import connect
 from sim.errors import NeedsDocumentedPlatform, Unreachable
 from sim.manifests.discover.model import Workload
@@ -32,11 +32,13 @@ from sim.servers.settings import ServerSettings
 from sim.stacks.capabilities import Capability
 from sim.stacks.control import PARTS, Control, without
 from sim.stacks.live_stack import LiveStack
+from sim.stacks.log_streams import LogSource
 from sim.stacks.reset_report import Reset
 from sim.stacks.saved import checkpoints, cluster_state, freshness
 from sim.stacks.saved.state import StackState
 from sim.stacks.server_rows import ServerRow
 from sim.support.waiting import poll
+from sim.support.wording import some
 from sim.topology.plan.model import LOOPBACK, Limits, Plan, ServerSpec
 from sim.topology.plan.resolver import server_called
 from sim.verify.cluster.rollout import has_old_pods, is_steady
@@ -110,6 +112,22 @@ class ManifestStack(LiveStack):
     def workload_called(self, name: str) -> Workload:
         """Raises BadInput."""
         return self.workloads.by_name[server_called(name, self._whole_plan).app]
+
+    def engine_for(self, server: str, container: str) -> WorkloadControl:
+        return self.engine.in_container(server, container) if container else self.engine
+
+    def log_sources(self, servers: Sequence[str], container: str = "") -> list[LogSource]:
+        """Those of all containers; or of that one, in the pods that have it."""
+        sources, known = [], []
+        for server in servers:
+            names, main = self.engine.container_names(server), self.engine.spec(server).facts["container"]
+            known += names
+            for name in (name for name in names if container in {"", name}):
+                mark = "" if container or name == main else name
+                sources.append(LogSource(self.engine.in_container(server, name), server, mark, is_main=name == main))
+        if not sources:
+            raise no_such_container(some(servers), container, known)
+        return sources
 
     def follow_pods(self) -> None:
         pods = self.engine.pods.all()

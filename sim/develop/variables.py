@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 
 from sim.develop.addresses import Addresses, LocalAddress
-from sim.develop.workloads import Workloads
+from sim.develop.workloads import Workloads, no_such_container
 from sim.manifests.discover.connections.addresses import plain_addresses, port_of, with_new_address
 from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.connections.hosts import Services, by_name, hosts_in, resolve
@@ -39,11 +39,14 @@ class LocalVariables:
     addresses: Addresses
     warnings: list[str] = field(default_factory=list)
 
-    def of(self, workload: Workload) -> dict[str, str]:
-        """For a server, those that connect to it."""
-        if (server := self.workloads.main_server(workload)) and (account := self.of_server(server)):
+    def of(self, workload: Workload, container: str = "") -> dict[str, str]:
+        """Those of its main container, or of the named one. For a server, those that connect to it. Raises BadInput."""
+        containers = {each.name: each for each in workload.containers}
+        if container and container not in containers:
+            raise no_such_container(self.workloads.names[workload.id], container, containers)
+        if (server := self.workloads.main_server(workload, container)) and (account := self.of_server(server)):
             return account
-        declared = main_container(workload).variables
+        declared = (containers[container] if container else main_container(workload)).variables
         if unknown := [name for name, value in declared.items() if value.text is None]:
             self.warnings.append(f"only its pod has {', '.join(unknown)}")
         texts = {name: value.text for name, value in declared.items() if value.text is not None}

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from sim.cluster.cluster import CLUSTER_DOMAIN
 from sim.cluster.drilled import Provided
 from sim.develop.saved import SavedDeployment
+from sim.errors import BadInput
 from sim.manifests.discover.connections.dependencies import likely_dependencies, main_container
 from sim.manifests.discover.model import Server, Workload
 from sim.manifests.discover.workload_names import shortest_name
@@ -34,8 +35,9 @@ class Workloads:
         own = (server for server in self.inventory.servers if server.workload.id == workload.id)
         return [server for server in own if self.provided[workload.id].get(server.container.name)]
 
-    def main_server(self, workload: Workload) -> Server | None:
-        main = main_container(workload).name
+    def main_server(self, workload: Workload, container: str = "") -> Server | None:
+        """The one in its main container, or in that which is named."""
+        main = container or main_container(workload).name
         return next((server for server in self.servers_in(workload) if server.container.name == main), None)
 
     def needed_by(self, workload: Workload) -> list[Workload]:
@@ -102,6 +104,10 @@ class Workloads:
                 facts={"container": container.name, "schema": name},
                 labels=workload.labels,
             )
+
+
+def no_such_container(owner: str, container: str, names: Iterable[str]) -> BadInput:
+    return BadInput(f"{owner} has no container {container!r}.", next_step=f"one of {', '.join(dict.fromkeys(names))}")
 
 
 def _image(reference: str, provided: Provided | None) -> ResolvedImage:

@@ -12,11 +12,13 @@ from typing import ClassVar
 from sim.clock import Clock, SystemClock
 from sim.engine.host import describe
 from sim.engine.host_facts import Host
+from sim.errors import BadInput
 from sim.servers.data_parts import Part, RecordedContents
 from sim.servers.endpoint import Probe
 from sim.servers.protocol import Servers
 from sim.servers.settings import ServerSettings
 from sim.stacks.control import Control
+from sim.stacks.log_streams import LogSource
 from sim.stacks.reset_report import Reset
 from sim.stacks.rows import PROBED_AT_ONCE, server_row
 from sim.stacks.saved.state import Span, StackState
@@ -70,6 +72,17 @@ class LiveStack(ABC):
     @abstractmethod
     def wait_for_cluster(self) -> None:
         """Wait until the servers that belong together have formed their cluster."""
+
+    def engine_for(self, server: str, container: str) -> StackEngine:
+        """The engine that reaches the named container of that server's pod; if empty, the main one. Raises BadInput."""
+        if container:
+            what = f"{server} is of the documented platform, where each container is a server with a name of its own."
+            raise BadInput(what, next_step="name that server, as sim status lists it")
+        return self.engine
+
+    def log_sources(self, servers: Sequence[str], container: str = "") -> list[LogSource]:
+        """The logs that ``sim logs`` shows for these servers. Raises BadInput."""
+        return [LogSource(self.engine_for(server, container), server) for server in servers]
 
     @property
     def id(self) -> str:

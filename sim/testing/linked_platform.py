@@ -61,11 +61,11 @@ class LinkedPlatform(Platform):
     def _connect(self, source: str, target: str, port: int | str | None, timeout_s: float) -> str:
         return str(self._link.call("connect", self._name, source, target, port, timeout_s))
 
-    def _run(self, pod: str, words: Sequence[str], timeout_s: float) -> CommandResult:
-        return CommandResult(*self._link.call("run", self._name, pod, words, timeout_s))
+    def _run(self, pod: str, words: Sequence[str], timeout_s: float, container: str) -> CommandResult:
+        return CommandResult(*self._link.call("run", self._name, pod, words, timeout_s, container))
 
-    def _logs_of_test(self, name: str, since_start: bool, until: str, timeout_s: float) -> str:
-        return str(self._link.call("logs", self._name, name, bool(since_start), until, timeout_s))
+    def _logs_of_test(self, name: str, since_start: bool, until: str, timeout_s: float, container: str) -> str:
+        return str(self._link.call("logs", self._name, name, bool(since_start), until, timeout_s, container))
 
     def _look_up(self, operation: str, name: str) -> Any:
         """The last answer serves where no agent runs: in a forked child, and after the ``with`` block.

@@ -179,12 +179,14 @@ class Operations:
     def connect(self, stack_id: str, source: str, target: str, port: int | str | None, timeout_s: float) -> str:
         return self._opened(stack_id)._connect(source, target, port, timeout_s)  # noqa: SLF001 - as below
 
-    def run(self, stack_id: str, pod: str, words: Sequence[str], timeout_s: float) -> tuple[object, ...]:
-        return astuple(self._opened(stack_id)._run(pod, words, timeout_s))  # noqa: SLF001 - as below
+    def run(
+        self, stack_id: str, pod: str, words: Sequence[str], timeout_s: float, container: str
+    ) -> tuple[object, ...]:
+        return astuple(self._opened(stack_id)._run(pod, words, timeout_s, container))  # noqa: SLF001 - as below
 
-    def logs(self, stack_id: str, name: str, since_start: bool, until: str, timeout_s: float) -> str:
+    def logs(self, stack_id: str, name: str, since_start: bool, until: str, timeout_s: float, container: str) -> str:  # noqa: PLR0917 - the link passes them by position
         since_s = None if since_start or not self._turn_began_s else self._turn_began_s
-        return self._opened(stack_id)._logs(name, since_s, until, timeout_s)  # noqa: SLF001 - as below
+        return self._opened(stack_id)._logs(name, since_s, until, timeout_s, container)  # noqa: SLF001 - as below
 
     def begin_writes(self, stack_id: str, key: str, server: str, pace: Sequence[float]) -> None:
         """Writes to sim's ledger until :meth:`count_writes`. The caller ends with :meth:`end_writes` in any case."""

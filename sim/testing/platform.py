@@ -216,26 +216,29 @@ class Platform:
         arguments.require_positive(timeout_s=timeout_s)
         return Connection(self._connect(source, target, port, timeout_s))
 
-    def run(self, pod: str, *command: str | int | Path, timeout_s: float = 60.0) -> CommandResult:
-        """Runs a ``command`` in the main container of ``pod``, or of the first replica. No shell reads its words.
+    def run(self, pod: str, *command: str | int | Path, container: str = "", timeout_s: float = 60.0) -> CommandResult:
+        """Runs a ``command`` in ``pod``, or in the first replica. No shell reads its words.
 
-        A command that fails raises nothing. One that has not ended after ``timeout_s`` raises RigError, and a
-        container that does not run raises Unreachable.
+        ``container`` names another than the default one, in your own manifests. A command that fails raises nothing.
+        One that has not ended after ``timeout_s`` raises RigError, and a container that does not run raises
+        Unreachable.
         """
-        arguments.require_names(pod=pod)
+        arguments.require_names(pod=pod, container=container)
         arguments.require_positive(timeout_s=timeout_s)
-        return self._run(pod, arguments.command_words(command), timeout_s)
+        return self._run(pod, arguments.command_words(command), timeout_s, container)
 
-    def logs(self, name: str, *, until: str = "", timeout_s: float = 10.0, since_start: bool = False) -> str:
+    def logs(
+        self, name: str, *, container: str = "", until: str = "", timeout_s: float = 10.0, since_start: bool = False
+    ) -> str:
         """What all pods of ``name`` have logged during this test, across restarts; with ``since_start``, also before.
 
         A line may be written a moment after its request was answered. So this waits up to ``timeout_s`` for the text
         ``until``, and returns the log either way. The stack's secrets read ``[redacted]``: to find one that was
-        logged, look for that word.
+        logged, look for that word. ``container`` names another than the default one, in your own manifests.
         """
-        arguments.require_names(name=name, until=until)
+        arguments.require_names(name=name, until=until, container=container)
         arguments.require_positive(timeout_s=timeout_s)
-        return self._logs_of_test(name, since_start, until, timeout_s)
+        return self._logs_of_test(name, since_start, until, timeout_s, container)
 
     @contextmanager
     def writes(
@@ -287,16 +290,18 @@ class Platform:
 
         return try_connection(self._stack, self._pod(source), self._pod(target), port, timeout_s)
 
-    def _run(self, pod: str, words: Sequence[str], timeout_s: float) -> CommandResult:
+    def _run(self, pod: str, words: Sequence[str], timeout_s: float, container: str) -> CommandResult:
         from sim.testing.pods import run_command
 
-        return run_command(self._stack, self._pod(pod), words, timeout_s)
+        server = self._pod(pod)
+        return run_command(self._stack.engine_for(server.name, container), server, words, timeout_s)
 
-    def _logs_of_test(self, name: str, since_start: bool, until: str, timeout_s: float) -> str:  # noqa: ARG002
+    def _logs_of_test(self, name: str, since_start: bool, until: str, timeout_s: float, container: str) -> str:  # noqa: ARG002
         """Only an agent knows when a test has begun."""
-        return self._logs(name, None, until, timeout_s)
+        return self._logs(name, None, until, timeout_s, container)
 
-    def _logs(self, name: str, since_s: float | None, until: str, timeout_s: float) -> str:
+    def _logs(self, name: str, since_s: float | None, until: str, timeout_s: float, container: str) -> str:
+        from sim.stacks.log_streams import LogSource
         from sim.testing.server_logs import merged_log
         from sim.topology.plan.resolver import pods_called
 
@@ -304,7 +309,8 @@ class Platform:
             pods = pods_called([name], self._stack.plan_with_jobs)
         except BadInput as error:
             raise self._absent(name) or error from None
-        return merged_log(self._stack, [pod.name for pod in pods], since_s, until, timeout_s)
+        sources = [LogSource(self._stack.engine_for(pod.name, container), pod.name) for pod in pods]
+        return merged_log(self._stack, sources, since_s, until, timeout_s)
 
     def _pod(self, name: str) -> ServerSpec:
         from sim.topology.plan.resolver import server_called

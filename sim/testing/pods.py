@@ -12,6 +12,7 @@ from sim.errors import BadInput, RigError, Unreachable
 from sim.stacks.live_stack import LiveStack
 from sim.stacks.network.prober import PROGRAM
 from sim.stacks.probing.model import NODE, Reach
+from sim.stacks.stack_engine import StackEngine
 from sim.support.redaction import GATE
 from sim.testing.answers import CommandResult, Connection
 from sim.topology.plan.model import ServerSpec
@@ -63,15 +64,15 @@ def _connects(stack: LiveStack, source: ServerSpec, address: str, port: int, tim
     return bool(reach == Reach.CONNECTED)
 
 
-def run_command(stack: LiveStack, pod: ServerSpec, words: Sequence[str], timeout_s: float) -> CommandResult:
+def run_command(engine: StackEngine, pod: ServerSpec, words: Sequence[str], timeout_s: float) -> CommandResult:
     """Neither the engine nor the API server can end a command, so one that takes too long is left running."""
-    if (state := stack.engine.state(pod.name).state) != "running":
+    if (state := engine.state(pod.name).state) != "running":
         raise Unreachable(f"{pod.name} cannot run a command: its container is {state}.", next_step="heal its fault")
     finished: Future[tuple[int, str]] = Future()
 
     def execute() -> None:
         try:
-            finished.set_result(stack.engine.execute(pod.name, words))
+            finished.set_result(engine.execute(pod.name, words))
         except Exception as error:  # noqa: BLE001 - raised again in the caller's thread
             finished.set_exception(error)
 

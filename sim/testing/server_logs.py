@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from sim.errors import Unreachable
-from sim.stacks.log_streams import merge_logs, now_s
+from sim.stacks.log_streams import LogSource, merge_logs, now_s
 from sim.support.redaction import GATE
 from sim.support.waiting import poll
 
@@ -19,11 +19,13 @@ _CLOCK_SKEW_S = 60.0
 """The engine stamps the lines, and its clock may be ahead of this machine's."""
 
 
-def merged_log(stack: LiveStack, servers: Sequence[str], since_s: float | None, until: str, timeout_s: float) -> str:
-    """The lines of these servers in the order of time, also from before a restart. It waits for ``until``."""
+def merged_log(
+    stack: LiveStack, sources: Sequence[LogSource], since_s: float | None, until: str, timeout_s: float
+) -> str:
+    """The lines of these containers in the order of time, also from before a restart. It waits for ``until``."""
 
     def read() -> str:
-        lines = merge_logs(stack.engine, servers, since_s=since_s, until_s=now_s() + _CLOCK_SKEW_S, tail=None)
+        lines = merge_logs(sources, since_s=since_s, until_s=now_s() + _CLOCK_SKEW_S, tail=None)
         return GATE.redact("".join(f"{line.text}\n" for line in lines))
 
     return poll(read, stack.clock, deadline_s=timeout_s, satisfied=lambda log: until in log)

@@ -13,7 +13,7 @@ from sim.report.printable import printable
 from sim.servers.protocols.log_protocol import LEVELS, at_least, level_of, trace_of
 from sim.servers.protocols.trace_protocol import TraceServer
 from sim.stacks.live_stack import LiveStack
-from sim.stacks.log_streams import LogLine, merge_logs, now_s
+from sim.stacks.log_streams import LogLine, LogSource, merge_logs, now_s
 from sim.support.redaction import GATE
 from sim.topology.plan.resolver import pods_called
 
@@ -51,7 +51,8 @@ def log_view(stack: LiveStack, chosen: Mapping[str, str]) -> Mapping[str, Any]:
     trace = store.trace(trace_id) if store else None
     filtered = bool(trace_id or level or text)
     tail = _SEARCHED_LINES // max(1, len(servers)) if filtered else _SHOWN_LINES
-    lines = merge_logs(stack.engine, servers, since_s=trace.began_s - 1 if trace else None, until_s=now_s(), tail=tail)
+    sources = [LogSource(stack.engine, server) for server in servers]
+    lines = merge_logs(sources, since_s=trace.began_s - 1 if trace else None, until_s=now_s(), tail=tail)
     return {
         "rows": log_rows(lines, level=level, texts=(trace_id, text)),
         "request": traced_view(trace) if trace else None,

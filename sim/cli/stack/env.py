@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 import click
 
 from sim.cli import options
-from sim.errors import RigError, Unreachable
+from sim.errors import BadInput, RigError, Unreachable
 from sim.support.gated_output import unredacted
 
 
@@ -43,6 +43,7 @@ _FORMATS: Mapping[str, Callable[[Mapping[str, str]], str]] = {"dotenv": _dotenv,
 @click.command()
 @click.argument("name", metavar="[NAME]", required=False)
 @options.stack_option
+@options.container_option
 @click.option(
     "--format",
     "output_format",
@@ -51,7 +52,7 @@ _FORMATS: Mapping[str, Callable[[Mapping[str, str]], str]] = {"dotenv": _dotenv,
     show_default=True,
     help="KEY=value lines for a .env file, export lines for eval, or one JSON document.",
 )
-def env(*, name: str | None, stack: str | None, output_format: str) -> None:
+def env(*, name: str | None, stack: str | None, container: str, output_format: str) -> None:
     """Print the environment variables that connect a local application to a stack.
 
     \b
@@ -63,17 +64,21 @@ def env(*, name: str | None, stack: str | None, output_format: str) -> None:
     from sim.stacks.inventory import meant_manifests  # noqa: PLC0415 - slow to load
 
     manifests_stack = meant_manifests(stack)
-    variables = _of_manifests(manifests_stack, name) if manifests_stack else _of_documented(stack, name)
+    if container and not (name and manifests_stack):
+        raise BadInput(
+            "--container is for a workload of your own manifests.", next_step="sim env NAME --container CONTAINER"
+        )
+    variables = _of_manifests(manifests_stack, name, container) if manifests_stack else _of_documented(stack, name)
     with unredacted():
         click.echo(_FORMATS[output_format](variables))
 
 
-def _of_manifests(stack_id: str, name: str | None) -> Mapping[str, str]:
+def _of_manifests(stack_id: str, name: str | None, container: str) -> Mapping[str, str]:
     from sim.develop.opening import open_manifests  # noqa: PLC0415
 
     stack = open_manifests(stack_id)
     local = stack.variables()
-    variables = local.of_all() if name is None else local.of(stack.workload_called(name))
+    variables = local.of_all() if name is None else local.of(stack.workload_called(name), container)
     for warning in dict.fromkeys(local.warnings):
         click.echo(f"warning: {warning}", err=True)
     return variables

@@ -25,6 +25,9 @@ _COLOURS = ("cyan", "yellow", "green", "magenta", "blue", "bright_cyan", "bright
 @click.command()
 @click.argument("names", nargs=-1, metavar="[NAME]…")
 @options.stack_option
+@click.option(
+    "-c", "--container", default="", metavar="NAME", help="Only this container of your own pods. Default: all."
+)
 @click.option("--tail", type=click.IntRange(min=1), metavar="N", help="Only the last N lines of each server.")
 @click.option("-f", "--follow", is_flag=True, help="Keep printing new lines, also after restarts, until Ctrl-C.")
 @click.option("--since", metavar="TIME", help="Only what was written in the last 90s, 5m or 2h.")
@@ -38,6 +41,7 @@ def logs(
     *,
     names: tuple[str, ...],
     stack: str | None,
+    container: str,
     tail: int | None,
     follow: bool,
     since: str | None,
@@ -47,6 +51,8 @@ def logs(
     collected: bool,
 ) -> None:
     """Print the logs of the named servers (default: all), merged by time.
+
+    Lines of a pod's init containers and sidecars begin with [NAME].
 
     The trace ID is in the traceparent header and in the body of every error; sim trace ID shows how long each part
     of that request took. Secrets are redacted.
@@ -62,8 +68,9 @@ def logs(
     found = open_meant(stack)
     servers = _chosen(names, found.plan_with_jobs, shop_only=trace is not None and found.is_documented)
     plain = not (follow or since or grep or trace or level or collected)
-    if len(servers) == 1 and plain and not output_file(found.id, servers[0]).exists():
-        click.echo(GATE.redact(found.engine.logs(servers[0], tail=tail or "all")), nl=False)
+    sources = found.log_sources(servers, container)
+    if len(sources) == 1 == len(servers) and plain and not output_file(found.id, servers[0]).exists():
+        click.echo(GATE.redact(sources[0].engine.logs(servers[0], tail=tail or "all")), nl=False)
         return
     now = now_s()
     wanted = _filter(grep, trace, level)
@@ -72,9 +79,9 @@ def logs(
         earlier, later = _collected_lines(found, servers, named=bool(names), since_s=from_s, tail=tail)
     else:
         # One that is being replaced has no earlier lines, but will have later ones.
-        present = [name for name in servers if not follow or found.engine.state(name).state != "missing"]
-        earlier = merge_logs(found.engine, present, since_s=from_s, until_s=now, tail=tail)
-        later = follow_logs(found.engine, servers, since_s=now)
+        present = [each for each in sources if not follow or each.engine.state(each.server).state != "missing"]
+        earlier = merge_logs(present, since_s=from_s, until_s=now, tail=tail)
+        later = follow_logs(sources, since_s=now)
     _print(filter(wanted, earlier), servers)
     if follow:
         _print(filter(wanted, later), servers)
@@ -152,4 +159,4 @@ def _print(lines: Iterable[LogLine], servers: Sequence[str]) -> None:
     for line in lines:
         name = "" if len(servers) == 1 else click.style(f"{line.server:<{width}} ", fg=colours.get(line.server))
         for text in GATE.redact(line.text).split("\n"):  # a collected stack trace is one entry
-            click.echo(f"{name}{text}")
+            click.echo(f"{name}[{line.mark}] {text}" if line.mark else f"{name}{text}")

@@ -28,6 +28,18 @@ def client_command(
     return ("sh",), {}
 
 
+def split_container(words: tuple[str, ...]) -> tuple[str, tuple[str, ...]]:
+    """Returns the value of a leading ``--container``, which kubectl takes after the name, and the other words."""
+    option, has_value, value = "".join(words[:1]).partition("=")
+    if option != "--container":
+        return "", words
+    if has_value:
+        return value, words[1:]
+    if not words[1:]:
+        raise BadInput("--container needs a name.", next_step="sim shell NAME --container CONTAINER")
+    return words[1], words[2:]
+
+
 def split_command(words: tuple[str, ...]) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Returns the program that follows ``--``, if any, and the arguments. An option is still the client's."""
     if words[:1] == ("--",) and words[1:] and not words[1].startswith("-"):
@@ -37,12 +49,19 @@ def split_command(words: tuple[str, ...]) -> tuple[tuple[str, ...], tuple[str, .
 
 @click.command(context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False})
 @options.stack_option
+@options.container_option
 @click.option("--administrator", is_flag=True, help="Log in to a database as its superuser.")
 @click.argument("name", metavar="NAME")
 @click.argument("arguments", nargs=-1, metavar="[ARGUMENT]…", type=click.UNPROCESSED)
 @click.pass_context
 def shell(
-    context: click.Context, *, stack: str | None, administrator: bool, name: str, arguments: tuple[str, ...]
+    context: click.Context,
+    *,
+    stack: str | None,
+    container: str,
+    administrator: bool,
+    name: str,
+    arguments: tuple[str, ...],
 ) -> None:
     """Open mysql, psql, mongosh, redis-cli or a shell in a pod, logged in; ARGUMENTs go to that program.
 
@@ -62,14 +81,17 @@ def shell(
     from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
     from sim.topology.plan.resolver import server_called  # noqa: PLC0415 - drivers are imported only when needed
 
+    named_later, arguments = split_container(arguments)
+    container = named_later or container
     program, arguments = split_command(arguments)
     client = connect()
     found = open_meant(stack)
     if runs_manifests(found):
         from sim.develop.shell import run_shell  # noqa: PLC0415
 
-        context.exit(run_shell(found, name, program, arguments, administrator=administrator))
+        context.exit(run_shell(found, name, program, arguments, container=container, administrator=administrator))
     server = server_called(name, found.plan)
+    found.engine_for(server.name, container)  # it rejects any
     command, environment = client_command(server, found.secrets, administrator=administrator)
     words = (*(program or command), *arguments)
     context.exit(attach_terminal(client, container_name(found.id, server.name), words, environment))

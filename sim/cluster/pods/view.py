@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 
 from sim.cluster import streams
 from sim.cluster.api import KubernetesApi
-from sim.cluster.inspection.pod_status import statuses_after_init
+from sim.cluster.inspection.pod_status import container_statuses
 from sim.cluster.pods.server_pods import ServerPods
 from sim.cluster.resources import ENDPOINT_SLICES, PODS, SERVICES, Object, name_of, namespace_of
 from sim.engine.container.state import ServerState
@@ -28,15 +28,19 @@ _PROXIES = frozenset({"istio-proxy", "linkerd-proxy", "kuma-sidecar", "consul-da
 _ESCAPES = str.maketrans({"\\": r"\\", "\n": r"\n"})
 
 
+def containers_of(pod: Object) -> list[Object]:
+    """Its init containers first."""
+    return [*(pod["spec"].get("initContainers") or ()), *pod["spec"]["containers"]]
+
+
 def main_container(pod: Object, server: ServerSpec) -> Object:
     """Finds its container by the server's ports, else by its name, else as kubectl chooses.
 
     A mesh may have put its proxy first.
     """
-    if named := [
-        container for container in pod["spec"]["containers"] if container["name"] == server.facts.get("container")
-    ]:
-        return dict(named[0])
+    for container in containers_of(pod):
+        if container["name"] == server.facts.get("container"):
+            return dict(container)
     ports = {port.number for port in server.ports}
     default = (pod["metadata"].get("annotations") or {}).get("kubectl.kubernetes.io/default-container")
 
@@ -51,9 +55,8 @@ def main_container(pod: Object, server: ServerSpec) -> Object:
 
 def main_status(pod: Object, server: ServerSpec) -> Object:
     """Returns that container's status. Raises Unreachable until the kubelet has reported on the container."""
-    for status in statuses_after_init(pod):
-        if status["name"] == main_container(pod, server)["name"]:
-            return dict(status)
+    if "status" in pod and (status := container_statuses(pod).get(main_container(pod, server)["name"])):
+        return dict(status)
     raise Unreachable(f"{name_of(pod)} has no container.", next_step=f"kubectl describe pod {name_of(pod)}")
 
 

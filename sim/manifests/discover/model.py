@@ -58,6 +58,8 @@ class Workload:
     traits: Traits = field(default_factory=Traits, repr=False)
     created_for: ObjectId | None = None
     """The custom resource for which a running operator has created it. That is its own id if the pods are bare."""
+    default_container: str = ""
+    """The one that its pods' annotation names, or else that its Services lead to. Empty if nothing tells."""
 
     @property
     def name(self) -> str:

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from sim.manifests.discover.containers import ReferencedObjects, at, read_containers
+from sim.manifests.discover.default_container import ANNOTATION, served_container
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.manifests.discover.supplied import OUTSIDE_NAMES
 from sim.manifests.discover.traits import TraitReader
@@ -48,7 +49,25 @@ def read_workloads(objects: Objects) -> Iterator[Workload]:
             path=path,
         )
         is_autoscaled = (known.created_in, known.kind, known.name) in scaled
-        yield replace(workload, traits=traits.read(workload, data, is_autoscaled=is_autoscaled))
+        yield replace(
+            workload,
+            traits=traits.read(workload, data, is_autoscaled=is_autoscaled),
+            default_container=_default_container(workload, template, objects),
+        )
+
+
+def _default_container(workload: Workload, template: Plain, objects: Objects) -> str:
+    names = [container.name for container in workload.containers if not container.init]
+    if len(names) <= 1:
+        return ""
+    if (annotated := at(template, "metadata", "annotations", ANNOTATION)) in names:
+        return str(annotated)
+    ports: list[ServicePort] = []
+    for known, data in objects.items():
+        is_beside = known.kind == "Service" and not known.group and known.created_in == workload.namespace
+        if is_beside and (wanted := labels(at(data, "spec", "selector"))) and wanted.items() <= workload.labels.items():
+            ports += _ports(at(data, "spec", "ports"))
+    return served_container(workload, ports)
 
 
 def read_services(objects: Objects, workloads: Sequence[Workload]) -> Iterator[Service]:

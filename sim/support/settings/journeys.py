@@ -110,7 +110,7 @@ class Command(Struct, frozen=True, kw_only=True):
             required=True,
         ),
     ]
-    container: Annotated[str, Key(Text, '"app"', "Default: the first that is no known sidecar.")] = ""
+    container: Annotated[str, Key(Text, '"app"', "Default: the one that `sim shell` enters.")] = ""
     words: Annotated[
         tuple[str, ...],
         Key(

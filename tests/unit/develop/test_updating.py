@@ -6,7 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from sim.cli.stack.shell import split_command
+from sim.cli.stack.shell import split_command, split_container
 from sim.clock import SteppedClock
 from sim.develop import control
 from sim.develop.generated_values import load_generated, settle_values
@@ -95,3 +95,17 @@ def test_a_reset_waits_longer_for_postgresql_than_a_measurement(monkeypatch):
     developing.DEVELOPING.data.release(Mock(**{"client.login": login}), ())
     ledger.LEDGER.open(login, "measured").inventory()
     assert [call.kwargs["timeout"] for call in connect.call_args_list] == [120, 5]
+
+
+@pytest.mark.parametrize(
+    ("words", "container", "rest"),
+    [
+        (("--container", "app", "--", "id"), "app", ("--", "id")),
+        (("--container=app",), "app", ()),
+        (("-c", "id"), "", ("-c", "id")),
+        (("--", "tool", "--container", "x"), "", ("--", "tool", "--container", "x")),
+        ((), "", ()),
+    ],
+)
+def test_a_shell_takes_its_container_after_the_name_too(words, container, rest):
+    assert split_container(words) == (container, rest)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -12,7 +13,7 @@ import pytest
 from sim.engine.container.state import ServerState
 from sim.errors import Unreachable
 from sim.stacks.development.local_output import copied_to, output_file
-from sim.stacks.log_streams import follow_logs, merge_logs
+from sim.stacks.log_streams import LogSource, follow_logs, merge_logs
 from sim.stacks.saved import state
 
 _LOGS = {
@@ -32,13 +33,23 @@ class _FakeEngine:
 
 
 def test_merged_lines_of_several_logs_are_sorted_by_timestamp() -> None:
-    found = list(merge_logs(_FakeEngine(), ("gateway", "orders"), since_s=None, until_s=9.0, tail=None))  # type: ignore[arg-type]
+    engine: Any = _FakeEngine()
+    found = list(merge_logs([LogSource(engine, server) for server in _LOGS], since_s=None, until_s=9.0, tail=None))
     assert [(line.server, line.text) for line in found] == [
         ("gateway", "asked"),
         ("orders", "commande reçue"),
         ("orders", "no newline at the end"),
         ("gateway", "answered 200"),
     ]
+
+
+def test_the_tail_of_a_pod_is_that_of_all_its_containers() -> None:
+    def engine_with(log: str) -> Any:
+        return SimpleNamespace(stack_id="no-such-stack", log_stream=lambda _server, **_: [_LOGS[log]])
+
+    sources = [LogSource(engine_with("gateway"), "web"), LogSource(engine_with("orders"), "web", "jobs", is_main=False)]
+    found = merge_logs(sources, since_s=None, until_s=9.0, tail=2)
+    assert [(line.mark, line.text) for line in found] == [("jobs", "no newline at the end"), ("", "answered 200")]
 
 
 class _RestartingEngine:
@@ -60,7 +71,7 @@ class _RestartingEngine:
 
 
 def _following(engine: Any) -> Iterator[str]:
-    return (line.text for line in follow_logs(engine, ("gateway",), since_s=0.0))
+    return (line.text for line in follow_logs([LogSource(engine, "gateway")], since_s=0.0))
 
 
 @pytest.fixture

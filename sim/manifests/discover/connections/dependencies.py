@@ -8,11 +8,12 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from sim.manifests.discover.connections.addresses import addresses_in
 from sim.manifests.discover.connections.hosts import Services, by_name, is_in_cluster, resolve
 from sim.manifests.discover.containers import at
+from sim.manifests.discover.default_container import is_known_sidecar
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, Workload
 from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.read.values import texts
-from sim.servers.discovered.container import Container, parse_image, text_of
+from sim.servers.discovered.container import Container, text_of
 from sim.servers.stores import STORES
 from sim.support.object_id import ObjectId
 
@@ -28,7 +29,6 @@ _COMMENT = re.compile(r"^[ \t]*#.*", re.MULTILINE)
 _OWN_URL = re.compile(r"(?:localhost|127\.0\.0\.1)(?::[\w${}()]+)?(/[\w./-]*)")
 _BUCKET_SCHEMES = frozenset({"s3", "gs", "az", "azure"})
 _PROBES = ("startupProbe", "livenessProbe", "readinessProbe")
-_SIDECAR = re.compile(r"exporter|metrics|reloader|fluent-?bit|filebeat|promtail")
 
 
 def is_program(workload: Workload, inventory: Inventory) -> bool:
@@ -41,11 +41,9 @@ def is_program(workload: Workload, inventory: Inventory) -> bool:
 
 
 def main_container(workload: Workload) -> Container:
-    """The first that is neither an init container nor, if there are others, a known sidecar."""
+    """Its default container; else the first that is neither an init container nor, if there are others, a sidecar."""
     running = [container for container in workload.containers if not container.init]
-    return min(
-        running, key=lambda container: bool(_SIDECAR.search(f"{container.name} {parse_image(container.image).name}"))
-    )
+    return min(running, key=lambda each: (each.name != workload.default_container, is_known_sidecar(each)))
 
 
 def named_in(text: str, workload: Workload, container: Container, inventory: Inventory) -> set[ObjectId]:
