@@ -32,6 +32,7 @@ from sim.documented.run.skipping import skipped
 from sim.documented.run.verdict_feed import VerdictFeed
 from sim.documented.topology.promises import given_up
 from sim.errors import BadInput
+from sim.load.journeys.unknown_placeholders import unknown_placeholders
 from sim.not_checked import NotChecked
 from sim.report.folders import new_run_directory
 from sim.scenario import LoadTargets, Scenario
@@ -115,6 +116,9 @@ def selection_for(request: RunRequest, say: Say) -> Selection:
     chosen, not_essential = _choose(request, with_users_images)
     if for_manifests := journeys_left_to_manifests(file.topology):
         say(f"left to sim verify, since they name nothing in the topology: the journeys {', '.join(for_manifests)}")
+    for journey in (journey for journey in request.project.journeys if journey.name not in for_manifests):
+        for unknown in unknown_placeholders(journey):
+            say(f"warning: journey {journey.name}: {unknown}")
     places = places_for(backend, file, request.options, running)
     objectives = objectives_for(request.project, file.topology, places[0].options.environment, say)
     required = request.named | {one.name for one in chosen if has_objective(one, objectives, file.topology)}

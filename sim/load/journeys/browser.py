@@ -13,7 +13,7 @@ from sim.load.journeys.confidential import CONFIDENTIAL_NAME, quoted_error
 from sim.load.journeys.site import JourneySite
 from sim.load.journeys.templates import Encoded, Values, encode
 from sim.support.redaction import GATE
-from sim.support.settings.journeys import COOKIE, Journey, Request
+from sim.support.settings.journeys import COOKIE, Journey, Request, is_generated
 
 _MAX_REDIRECTS = 5
 _MIN_TOKEN_LENGTH = 12
@@ -113,7 +113,7 @@ class Browser:
     def _learn_tokens(self, request: Request, values: Values) -> None:
         for name, value in values.items():
             is_in_a_header = any(f"{{{name}}}" in header for header in request.headers.values())
-            if name != "id" and isinstance(value, str) and (is_in_a_header or CONFIDENTIAL_NAME.search(name)):
+            if not is_generated(name) and isinstance(value, str) and (is_in_a_header or CONFIDENTIAL_NAME.search(name)):
                 self._learn_secret(value)
 
     def _learn_secret(self, value: str) -> None:

@@ -8,13 +8,16 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Protocol
 
+from msgspec.structs import replace
+
 from sim.errors import RigError
 from sim.load.journeys.answers import JourneyResponse
+from sim.load.journeys.generated import uuid_for
 from sim.load.journeys.session import JourneySession
 from sim.load.journeys.site import JourneySite
 from sim.load.journeys.templates import Values, filled
 from sim.servers.discovered.usage import DataPlace, LocationRole
-from sim.support.settings.journeys import ID, PLACEHOLDER, Request
+from sim.support.settings.journeys import ID, PLACEHOLDER, Request, is_generated, is_time, is_uuid
 
 Source = DataPlace | None
 """Where writes are counted. None: in the answers to ``read``."""
@@ -59,12 +62,23 @@ class ReadCounter:
 
     @property
     def reads_one_by_one(self) -> bool:
-        return not self.may_show_a_part
+        return not self._is_alike_for_all(self._asked)
 
     @property
     def may_show_a_part(self) -> bool:
+        """A list is still one with a time in its query, or with a request id in a header."""
+        beside_headers = replace(self.request, headers={}).placeholders
+        naming = {name for name in self._asked if not is_time(name) and (name in beside_headers or not is_uuid(name))}
+        return self._is_alike_for_all(naming)
+
+    def _is_alike_for_all(self, placeholders: Collection[str]) -> bool:
         writes = list(self.session.read_values.values())[:2]
-        return len({self._request_key(values) for values in writes}) == 1
+        return len({repr([values[name] for name in placeholders]) for values in writes}) == 1
+
+    @property
+    def _asked(self) -> set[str]:
+        """The placeholders by which one read may differ from another."""
+        return self.request.placeholders - self.session.header_placeholders(self.request)
 
     def count(self, ids: Sequence[str]) -> Found:
         answers: dict[str, JourneyResponse] = {}
@@ -83,7 +97,9 @@ class ReadCounter:
         values = self.session.read_values[like_id]
         others = self.session.read_values.values()
         varying = {name for name, value in values.items() if any(other[name] != value for other in others)}
-        made_up = {**values, **{name: _unlike(values[name]) for name in varying}, "id": never_written_id}
+        made_up = {**values, "id": never_written_id}
+        made_up |= {name: _unlike(values[name]) for name in varying if not is_generated(name)}
+        made_up |= {name: uuid_for(name, never_written_id) for name in values if is_uuid(name)}
         return self._occurrences(self._read(made_up), made_up)
 
     def _not_overwritten(self, ids: Sequence[str]) -> list[str]:
@@ -98,8 +114,7 @@ class ReadCounter:
         return self._request_key(values), filled(self.request.contains or ID, values)
 
     def _request_key(self, values: Values) -> str:
-        names = self.request.placeholders - self.session.header_placeholders(self.request)
-        return repr([values[name] for name in sorted(names)])
+        return repr([values[name] for name in sorted(self._asked)])
 
     def _read(self, values: Values) -> JourneyResponse:
         answer = self.session.read(self.request, values)

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import re
+import secrets
 import threading
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime
 from http import HTTPStatus
 from typing import cast
 
@@ -14,12 +16,13 @@ from sim.history import Outcome
 from sim.load.journeys.answers import Acknowledgement, JourneyResponse
 from sim.load.journeys.browser import Browser
 from sim.load.journeys.confidential import quoted_error
+from sim.load.journeys.generated import generated_values
 from sim.load.journeys.site import JourneySite
 from sim.load.journeys.templates import MissingFieldError, Values, filled, values_of
 from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.support.http_messages import HttpResponse
 from sim.support.log_excerpts import significant_lines
-from sim.support.settings.journeys import PLACEHOLDER, Command, Request, texts_in
+from sim.support.settings.journeys import PLACEHOLDER, Command, Request, is_generated, texts_in
 
 _SETUP_TIMEOUT_S = 30.0
 """An installer takes a while."""
@@ -45,6 +48,15 @@ class _StepError(RigError):
         response = self.answer.response
         is_overloaded = response.status == HTTPStatus.TOO_MANY_REQUESTS
         return bool(response.failure) or is_overloaded or response.status >= HTTPStatus.INTERNAL_SERVER_ERROR
+
+
+@dataclass(frozen=True, slots=True)
+class _Occasion:
+    """A write, or a run of the setup. All its requests get the same id, UUIDs and time."""
+
+    entry_id: str
+    seed: str
+    now: datetime = field(default_factory=lambda: datetime.now(UTC))
 
 
 @dataclass(slots=True)
@@ -73,6 +85,8 @@ class JourneySession:
     """That failure may pass by itself."""
     has_setup_failed_for_now: bool = False
     lock: threading.Lock = field(default_factory=threading.Lock)
+    _setup_seed: str = field(default_factory=secrets.token_hex)
+    """A setup that is repeated has the same UUIDs: another user would not see the earlier writes."""
     _setup_answers: dict[int, JourneyResponse] = field(default_factory=dict)
     _setup_s: float = float("-inf")
     _commands_s: float = float("-inf")
@@ -110,13 +124,14 @@ class JourneySession:
         # An account goes with a server's data.
         since_commands_s = self.browser.site.clock.now_s() - self._commands_s
         repeats_commands = self._may_be_logged_out and since_commands_s > _MIN_COMMAND_INTERVAL_S
+        occasion = _Occasion("", self._setup_seed)
         for number, step in enumerate(self.browser.journey.setup):
             earlier = [answer for other, answer in sorted(self._setup_answers.items()) if other < number]
             try:
                 if isinstance(step, Request):
-                    self._setup_answers[number] = self._send(step, "", earlier, _SETUP_TIMEOUT_S)
+                    self._setup_answers[number] = self._send(step, occasion, earlier, _SETUP_TIMEOUT_S)
                 elif repeats_commands or not (self.acknowledgement or number in self._setup_answers):
-                    self._setup_answers[number] = self._run(step, earlier)
+                    self._setup_answers[number] = self._run(step, occasion, earlier)
             except _StepError as error:
                 self.has_setup_failed_for_now |= error.is_transient
                 failures.append(f"setup {type(step).__name__.lower()} {number + 1}: {error.what}")
@@ -153,16 +168,16 @@ class JourneySession:
 
     def _write(self, entry_id: str) -> None:
         journey = self.browser.journey
-        answers = self._answers_of_setup()
+        answers, occasion = self._answers_of_setup(), _Occasion(entry_id, seed=entry_id)
         for request in journey.preparations:
-            answers.append(self._send(request, entry_id, answers, _REQUEST_TIMEOUT_S))
-        answer = self._send(journey.write, entry_id, answers, _REQUEST_TIMEOUT_S, follows_redirects=False)
+            answers.append(self._send(request, occasion, answers, _REQUEST_TIMEOUT_S))
+        answer = self._send(journey.write, occasion, answers, _REQUEST_TIMEOUT_S, follows_redirects=False)
         if why := self._why_not_carried_out(answer):
             raise _StepError(f"{self.browser.describe(journey.write, answer)}: {why}", answer)
         if self.acknowledgement and not self.acknowledgement.matches(answer):
             raise _StepError(self.browser.describe(journey.write, answer), answer)
         if journey.read:
-            self.read_values[entry_id] = self._values_for(journey.read, entry_id, [*answers, answer])
+            self.read_values[entry_id] = self._values_for(journey.read, occasion, [*answers, answer])
         self.last_answer = answer
 
     def _why_not_carried_out(self, answer: JourneyResponse) -> str:
@@ -175,10 +190,10 @@ class JourneySession:
             return "the login in its setup has failed" if journey.setup else "it needs a login in its setup"
         return ""
 
-    def _run(self, command: Command, earlier: Sequence[JourneyResponse]) -> JourneyResponse:
+    def _run(self, command: Command, occasion: _Occasion, earlier: Sequence[JourneyResponse]) -> JourneyResponse:
         """Returns its output as an answer. Raises _StepError unless it succeeds."""
         browser = self.browser
-        values = self._values_for(command, "", earlier)
+        values = self._values_for(command, occasion, earlier)
         try:
             code, output = browser.site.execute(command, [filled(word, values) for word in command.words])
         except SimError as error:
@@ -193,14 +208,14 @@ class JourneySession:
     def _send(
         self,
         request: Request,
-        entry_id: str,
+        occasion: _Occasion,
         earlier: Sequence[JourneyResponse],
         timeout_s: float,
         *,
         follows_redirects: bool = True,
     ) -> JourneyResponse:
         """Raises _StepError unless it succeeds."""
-        values = self._values_for(request, entry_id, earlier)
+        values = self._values_for(request, occasion, earlier)
         answer = self.browser.send(request, values, timeout_s, follows_redirects=follows_redirects)
         self._latest[id(request)] = answer
         if answer.response.failure or answer.response.status >= HTTPStatus.BAD_REQUEST:
@@ -222,7 +237,7 @@ class JourneySession:
     def header_placeholders(self, request: Request) -> set[str]:
         """Those that only its headers take from an answer."""
         in_headers = {name for header in request.headers.values() for name in PLACEHOLDER.findall(header)}
-        return in_headers - {"id", *PLACEHOLDER.findall(request.url)}
+        return {name for name in in_headers if not is_generated(name)} - set(PLACEHOLDER.findall(request.url))
 
     def setup_value(self, placeholder: str) -> object:
         """The value that the setup's answers have for it; None if they have none."""
@@ -237,10 +252,13 @@ class JourneySession:
     def _known_values(self) -> Values:
         return {**self.from_secrets, **self.browser.cookie_values}
 
-    def _values_for(self, request: Request | Command, entry_id: str, answers: Sequence[JourneyResponse]) -> Values:
+    def _values_for(
+        self, request: Request | Command, occasion: _Occasion, answers: Sequence[JourneyResponse]
+    ) -> Values:
         contains = request.contains if isinstance(request, Request) else ""
         placeholders = {"id", *request.placeholders, *PLACEHOLDER.findall(contains)}
+        generated = generated_values(placeholders, occasion.seed, occasion.now)
         try:
-            return values_of(placeholders, {**self._known_values(), "id": entry_id}, answers)
+            return values_of(placeholders, {**self._known_values(), **generated, "id": occasion.entry_id}, answers)
         except MissingFieldError as error:
             raise _StepError(f"{request} cannot be sent: {error.what}") from error

@@ -10,6 +10,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from sim.errors import BadInput
 from sim.support.settings.journeys import (
@@ -18,6 +19,7 @@ from sim.support.settings.journeys import (
     Journey,
     Request,
     Upload,
+    is_uuid,
 )
 from sim.support.settings.keys import is_valid, keys_of
 from sim.support.settings.toml_lines import suggested
@@ -82,8 +84,23 @@ def _journey(given: object, where: _Where) -> Journey:
         read=_request(table["read"], where.at("read"), headers) if "read" in table else None,
         allows_repeats=table.get("repeats") == "allowed",
     )
+    journey = _read_by_uuid(journey)
     _check_placeholders(journey, where)
     return journey
+
+
+def _read_by_uuid(journey: Journey) -> Journey:
+    """The read of a write that has no {id} looks for its UUID instead."""
+    written, read = _placeholders_of_write(journey), journey.read
+    uuids = sorted(filter(is_uuid, written))
+    if "id" in written or not uuids or read is None or read.contains:
+        return journey
+    asked_for = next((name for name in uuids if f"{{{name}}}" in read.url), uuids[0])
+    return replace(journey, read=replace(read, contains=f"{{{asked_for}}}"))
+
+
+def _placeholders_of_write(journey: Journey) -> set[str]:
+    return {name for request in (*journey.preparations, journey.write) for name in request.placeholders}
 
 
 def _check_placeholders(journey: Journey, where: _Where) -> None:
@@ -92,12 +109,19 @@ def _check_placeholders(journey: Journey, where: _Where) -> None:
         raise where.error("uses {answer} in its first request, before there is one")
     if any("id" in request.placeholders for request in journey.setup):
         raise where.at("setup").error("uses {id}, which only a write has", "write = [FIRST_REQUEST, SECOND_REQUEST]")
-    if any("id" in request.placeholders for request in (*journey.preparations, journey.write)):
+    written, read = _placeholders_of_write(journey), journey.read
+    if "id" in written:
         return
-    read = journey.read
-    is_read_by_answer = read and read.contains and ID not in read.contains and read.uses_an_answer
-    if not is_read_by_answer:
-        raise where.at("write").error("carries no {id}", _example(Journey, "write"))
+    uuids = [f"{{{name}}}" for name in written if is_uuid(name)]
+    if read and read.contains and ID not in read.contains:
+        is_read_by_uuid = any(uuid in text for uuid in uuids for text in (*read.texts, read.contains))
+        if read.uses_an_answer or is_read_by_uuid:
+            return
+    if uuids:
+        raise where.at("write").error(
+            "carries no {id}, and no read asks for its UUID", "add {id}, or a read with {uuid}"
+        )
+    raise where.at("write").error("carries no {id}", _example(Journey, "write"))
 
 
 def _numbered(given: object, where: _Where) -> list[tuple[object, _Where]]:

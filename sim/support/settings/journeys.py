@@ -18,7 +18,11 @@ from sim.support.settings.keys import (
     Text,
 )
 
-PLACEHOLDER = re.compile(r"""\{(id|answer(?:\.[^\s{}."']+)*|secret\.[a-z0-9.-]+/[\w.-]+|cookie\.[\w.-]+)\}""")
+TIMES = ("now", "now.date", "now.unix", "now.unix_ms")
+PLACEHOLDER = re.compile(
+    r"""\{(id|answer(?:\.[^\s{}."']+)*|secret\.[a-z0-9.-]+/[\w.-]+|cookie\.[\w.-]+"""
+    rf"""|uuid(?:\.[\w-]+)?|{"|".join(map(re.escape, TIMES))})\}}"""
+)
 ID = "{id}"
 SECRET = "secret."  # noqa: S105 - how such a placeholder begins
 COOKIE = "cookie."
@@ -87,11 +91,15 @@ class Request(Struct, frozen=True, kw_only=True):
         return f"{self.method} {urlsplit(self.url).path or '/'}"
 
     @property
+    def texts(self) -> list[str]:
+        """All that is sent, and may have placeholders."""
+        uploads = [[upload.name, upload.content] for upload in self.files]
+        return list(texts_in([self.url, self.headers, self.json, self.form, self.body, uploads]))
+
+    @property
     def placeholders(self) -> set[str]:
         """Those in all that is sent, without their braces."""
-        uploads = [[upload.name, upload.content] for upload in self.files]
-        texts = texts_in([self.url, self.headers, self.json, self.form, self.body, uploads])
-        return {name for text in texts for name in PLACEHOLDER.findall(text)}
+        return {name for text in self.texts for name in PLACEHOLDER.findall(text)}
 
     @property
     def uses_an_answer(self) -> bool:
@@ -186,6 +194,19 @@ class Journey(Struct, frozen=True, kw_only=True):
     @property
     def commands(self) -> tuple[Command, ...]:
         return tuple(step for step in self.setup if isinstance(step, Command))
+
+
+def is_uuid(placeholder: str) -> bool:
+    return placeholder.partition(".")[0] == "uuid"
+
+
+def is_time(placeholder: str) -> bool:
+    return placeholder in TIMES
+
+
+def is_generated(placeholder: str) -> bool:
+    """Whether sim makes its value up for each write, and takes it from no answer and no Secret."""
+    return placeholder == "id" or is_uuid(placeholder) or is_time(placeholder)
 
 
 def texts_in(value: object) -> Iterator[str]:

@@ -9,6 +9,7 @@ from functools import partial
 
 from sim.errors import BadInput
 from sim.facts import Facts
+from sim.load.journeys.unknown_placeholders import unknown_placeholders
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.units.finding import Unit
 from sim.result import Place, Result
@@ -32,8 +33,9 @@ def settings_results(project: Project, units: Sequence[Unit]) -> Iterator[Result
 
 def _of_requests(project: Project, units: Sequence[Unit]) -> Iterator[tuple[str, str]]:
     for journey in project.journeys:
-        if why := _why_in_no_unit(partial(path_of, journey), units):
-            yield journey.name, f"journey {journey.name}: {why}"
+        problems = [_why_in_no_unit(partial(path_of, journey), units), *unknown_placeholders(journey)]
+        if any(problems):
+            yield journey.name, f"journey {journey.name}: {'; '.join(filter(None, problems))}"
     for url in project.urls:
         if why := _why_in_no_unit(partial(target_of, url), units):
             yield url.partition("?")[0].rpartition("@")[2], f"urls: {why.replace('--url', 'one')}"

@@ -6,7 +6,10 @@ import base64
 import json
 import socket
 import threading
+import time
+import uuid
 from contextlib import closing
+from datetime import datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from types import SimpleNamespace
@@ -46,6 +49,10 @@ class _Handler(BaseHTTPRequestHandler):
             "/jobs/2": (200, {}, "done"),
             "/denied": (401, {}, f"<h1>Wrong:</h1>\x1b {body.decode()} {self.headers['Authorization']}"),
         }
+        if self.path.startswith("/events/"):
+            stored = [sent.body.decode() for sent in self.server.requests if sent.line == "POST /events"]
+            found = [event for event in stored if json.loads(event)["id"] == self.path.removeprefix("/events/")]
+            answers[self.path] = (200, {}, found[0]) if found else (404, {}, "")
         status, headers, text = answers.get(self.path, (404 if self.path.startswith("/jobs") else 201, {}, ""))
         self.send_response(status)
         for name, value in {**headers, "Content-Length": len(text)}.items():
@@ -186,3 +193,57 @@ def test_a_redirect_acknowledges_only_if_it_is_like_those_before_the_fault(sampl
 
 def test_answers_that_differ_have_no_acknowledgement():
     assert Acknowledgement.shared_by([_redirect("/orders/1"), _redirect("/login")]) is None
+
+
+def test_a_write_has_uuids_and_a_time_of_its_own(site):
+    fields = {
+        name: f"{{{name}}}" for name in ("uuid", "uuid.other", "now", "now.date", "now.unix", "now.unix_ms", "id")
+    }
+    prepare = {"url": "http://web/prepare", "headers": {"Idempotency-Key": "{uuid}", "X-Time": "{now}"}}
+    session, began_s = _session(site, write=[prepare, {"url": "http://web/orders", "json": fields}]), time.time()
+    for entry_id in (_ID, "simabcdef00002"):
+        assert session.write(entry_id).outcome is Outcome.OK
+    first, second = (json.loads(request.body) for request in site.requests[1::2])
+    uuids = {uuid.UUID(body[name]) for body in (first, second) for name in ("uuid", "uuid.other")}
+    assert [each.version for each in uuids] == [4] * 4
+    assert [site.requests[0].headers[name] for name in ("Idempotency-Key", "X-Time")] == [first["uuid"], first["now"]]
+    assert began_s - 0.001 <= first["now.unix_ms"] / 1000 <= time.time()
+    assert round(datetime.fromisoformat(first["now"]).timestamp() * 1000) == first["now.unix_ms"]
+    assert (first["now.unix"], first["now.date"]) == (first["now.unix_ms"] // 1000, first["now"][:10])
+    assert session.browser.secrets == set()
+
+
+def test_a_write_without_an_id_is_counted_by_its_uuid(site):
+    write = {"url": "http://web/events", "json": {"id": "{uuid}", "occurred": "{now}"}}
+    session, ids = _session(site, write=write, read={"url": "http://web/events/{uuid}"}), [_ID, "simabcdef00002"]
+    for entry_id in ids:
+        session.write(entry_id)
+    counter = ReadCounter(session, session.browser.journey.read)
+    assert counter.count(ids) == {None: dict.fromkeys(ids, 1)}
+    assert counter.count_never_written(_ID, "simabcdef99999") == 0
+    assert uuid.UUID(site.requests[-1].line.rpartition("/")[2]).version == 4
+    del site.requests[0]
+    assert counter.count(ids) == {None: {ids[0]: 0, ids[1]: 1}}
+
+
+@pytest.mark.parametrize(
+    ("read", "is_a_list"),
+    [
+        ({"url": "http://web/orders/{uuid}"}, False),
+        ({"url": "http://web/orders?since={now}", "headers": {"X-Request-Id": "{uuid}"}}, True),
+    ],
+)
+def test_a_time_or_a_request_id_hides_no_list(site, read, is_a_list):
+    session = _session(site, write={"url": "http://web/orders", "body": "{id} {uuid}"}, read=read)
+    for entry_id in (_ID, "simabcdef00002"):
+        session.write(entry_id)
+    counter = ReadCounter(session, session.browser.journey.read)
+    assert (counter.may_show_a_part, counter.reads_one_by_one) == (is_a_list, True)
+
+
+def test_a_repeated_setup_is_that_of_the_same_user(site):
+    settings = {"setup": {"url": "http://web/users/{uuid}"}, "write": {"url": "http://web/{id}"}}
+    _session(site, **settings).set_up()
+    _session(site, **settings)
+    first, repeated, of_another_session = (request.line for request in site.requests)
+    assert first == repeated != of_another_session
