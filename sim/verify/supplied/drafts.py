@@ -24,6 +24,7 @@ from sim.support.marked_yaml import Plain
 from sim.support.object_id import ObjectId
 from sim.verify.supplied.given import Given
 from sim.verify.supplied.made_up import made_up_value
+from sim.verify.supplied.synced_secrets import synced_keys
 
 HOLDERS = ("Secret", "ConfigMap")
 _ENV_FROM = {"secretRef": "Secret", "configMapRef": "ConfigMap"}
@@ -95,6 +96,10 @@ class Drafts:
         self._by_id = {_key_of(draft.id): draft for draft in drafts}
         for workload in inventory.workloads:
             self._add_keys_of(workload)
+        for secret, keys in synced_keys(inventory).items():
+            for key in keys:
+                if draft := self._by_id.get(_key_of(secret)):
+                    self._add_key(draft, key)
         for draft in self:
             for key, value in (given.table_of(draft.id) or {}).items():
                 draft.give(key, value)

@@ -37,6 +37,7 @@ from sim.verify.supplied.operator_accounts import absent_accounts, settle_accoun
 from sim.verify.supplied.outside import Outside
 from sim.verify.supplied.routing import route_to
 from sim.verify.supplied.server_objects import SuppliedServer, named_servers
+from sim.verify.supplied.synced_secrets import absent_synced_secrets
 from sim.verify.supplied.trust import give_authority
 
 _SPECS_OF_OTHER_KINDS: dict[str, Object] = {
@@ -55,7 +56,12 @@ def supplies_for(unit: Unit, settings: SupplySettings) -> Supplies:
     copies, unknown_copies = mirrors_in(written)
     if copies:
         written = replace(discover(written.objects | copies, written.locator), beyond=written.beyond)
-    absent = [*_absent_by_design(unit, given), *absent_accounts(written), *unknown_copies]
+    absent = [
+        *_absent_by_design(unit, given),
+        *absent_accounts(written),
+        *absent_synced_secrets(written),
+        *unknown_copies,
+    ]
     drafts = Drafts(written, absent, given)
     settle_accounts(written, drafts)
     addressing = Addressing(written, drafts, settings.servers)
