@@ -46,3 +46,9 @@ Say = Callable[[str], None]
 
 def as_letters(digest: bytes) -> str:
     return "".join(string.ascii_lowercase[byte % 26] for byte in digest[:6])
+
+
+class Notice(str):
+    """A line for :data:`Say` that must stay on the screen. Any other may be overwritten by the next."""
+
+    __slots__ = ()

@@ -18,6 +18,7 @@ from sim.manifests.units.finding import Unit
 from sim.report.printable import one_line, printable
 from sim.result import Step, has_live_step
 from sim.support.waiting_text import without_time_left
+from sim.support.wording import Notice
 from sim.support.wrapping import wrapped
 from sim.verify.report.causes import causes_of
 from sim.verify.report.formats.causes_text import News
@@ -49,6 +50,9 @@ def showing_progress() -> Iterator[Callable[[str], None]]:
     with spinner("reading the manifests") as shown:
 
         def progress(text: str) -> None:
+            if isinstance(text, Notice):
+                say(one_line(text))
+                return
             before = shown.text
             shown.show(one_line(text))
             if not is_animated() and without_time_left(before) != without_time_left(shown.text):
