@@ -84,6 +84,8 @@ class Deployed:
     """Measures contention. Its times are those of the clock."""
     ignored_fields: Mapping[ObjectId, Sequence[str]] = field(default_factory=dict)
     """By workload, what the stand-ins for operators leave out."""
+    may_lack_memory: bool = False
+    """The pods request more than sim's machine has for them."""
     supplies: Supplies = field(default_factory=Supplies)
     operators: dict[ObjectId, Sequence[Workload]] = field(default_factory=dict)
     """For each workload that an operator has created, the workloads of that operator."""

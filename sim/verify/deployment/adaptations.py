@@ -220,6 +220,18 @@ def _replace_volumes_without_driver(adapted: Adapted, workload: Workload, pod: O
                 )
 
 
+def mounts_without_driver(workload: Workload) -> dict[str, str]:
+    """The paths at which its containers have such a volume, each with its CSI driver or else its type."""
+    drivers = {
+        str(volume.get("name")): str(at(volume, "csi", "driver") or source)
+        for volume in mappings_in(workload.spec.get("volumes"))
+        for source in _NEEDS_A_DRIVER.intersection(volume)
+        if volume[source] is not None
+    }
+    mounts = (mount for container in workload.containers for mount in mappings_in(container.spec.get("volumeMounts")))
+    return {str(each.get("mountPath")): drivers[name] for each in mounts if (name := str(each.get("name"))) in drivers}
+
+
 def _drop_unmatched_node_labels(adapted: Adapted, workload: Workload, pod: Object, supply: Supply) -> None:
     selector = mapping_at(pod, "nodeSelector")
     unmatched = [key for key, value in selector.items() if (key, str(value)) not in supply.node_labels]

@@ -19,6 +19,7 @@ from sim.topology.load import read_topology_file
 from sim.verify.context import Verification
 from sim.verify.deployment.confinement import namespaces_for
 from sim.verify.deployment.image_supply import images_under_way
+from sim.verify.deployment.machine_size import size_warning
 from sim.verify.deployment.operators.preparation import Installed, install_operators, operators_under_way
 from sim.verify.deployment.requested_claims import requested_claims
 from sim.verify.report.time_spent import RunPhase
@@ -44,6 +45,7 @@ def _chosen_cluster(context: Verification) -> AbstractContextManager[DrilledClus
         return _new_namespaces(site, context)
     require_fit_engine(connect())  # before anything is built
     if context.hooks.attach is None:
+        context.once(size_warning)
         images = context.once(images_under_way)
         if not images.done():
             images.add_done_callback(lambda _: _say_what_is_left(context))

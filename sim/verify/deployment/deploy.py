@@ -33,6 +33,7 @@ from sim.verify.deployment.confinement import (
 )
 from sim.verify.deployment.image_supply import supply_for
 from sim.verify.deployment.inspection import inspect_servers
+from sim.verify.deployment.machine_size import size_warning
 from sim.verify.deployment.operators.adapting import adapt_to_operators, available_operators
 from sim.verify.deployment.operators.ignored import ignored_fields
 from sim.verify.deployment.operators.starting import Operators
@@ -120,6 +121,7 @@ def _deploy(context: Verification, platform: Deployed) -> None:
     manifests = AdaptedManifests(platform, adapted.objects)
     operators = confinement = None
     if cluster.capabilities.controls_nodes:
+        platform.may_lack_memory = bool(context.once(size_warning))
         installed = context.once(installed_operators)
         adapt_to_operators(adapted, context.inventory, installed.running, context.options.images)
         operators = Operators(context, manifests, installed, available_operators(adapted, context.inventory))

@@ -11,7 +11,7 @@ from functools import partial
 from typing import TypeVar
 
 from sim.cluster.documented_images import absent_images, still_to_pull
-from sim.cluster.drilled import DrilledCluster, Provided
+from sim.cluster.drilled import DrilledCluster, Provided, is_stand_in
 from sim.cluster.nodes.images import prepare_for_nodes
 from sim.cluster.resources import NODES
 from sim.engine.connection import connect
@@ -189,6 +189,17 @@ def obtain_images(context: Verification) -> dict[str, str]:
     return _built_images(obtained) | dict(options.images)
 
 
+def expected_stand_ins(context: Verification) -> set[str]:
+    """The images that are neither there nor to be pulled or built."""
+    options, references = context.options.obtaining, images_of(context.inventory, context.options.images)
+    absent = (image for image in absent_images(connect(), references) if image not in options.builds)
+    return {*filter(is_stand_in, references), *(image for image in absent if not _may_be_pulled(image, options))}
+
+
+def _may_be_pulled(reference: str, options: ImageOptions) -> bool:
+    return can_be_pulled(reference) and (options.pull or needs_no_consent(reference))
+
+
 def obtain_late(context: Verification, references: Collection[str]) -> dict[str, str]:
     """Pulls images that only running pods have revealed. Returns for each why it was not pulled, or nothing."""
     return {image: obtained.why_not for image, obtained in _obtain(context, references).items()}
@@ -208,7 +219,7 @@ class _ImageFetcher:
     def obtain(self, references: Collection[str]) -> Mapping[str, _Obtained]:
         builds = [image for image in references if image in self.options.builds]
         absent = [image for image in absent_images(self.registries.client, references) if image not in builds]
-        allowed = [image for image in absent if can_be_pulled(image) and (self.options.pull or needs_no_consent(image))]
+        allowed = [image for image in absent if _may_be_pulled(image, self.options)]
         # sim's own build may run for these, which must not hide that a tag does not exist.
         servers = [image for image in still_to_pull(self.registries.client, references) if image not in builds]
         self.registries.expected = [*allowed, *servers]

@@ -15,6 +15,7 @@ from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import NotReadyCause
 from sim.verify.cluster.recorder import outcome_of
+from sim.verify.deployment.adaptations import mounts_without_driver
 from sim.verify.deployment.operators.absent import has_made_up_values, made_by_operators
 from sim.verify.events.pods import STOPPED_BY_KUBELET
 from sim.verify.events.start import Crash, Start
@@ -107,6 +108,8 @@ def with_surroundings(start: Start, platform: Deployed, workload: Workload, need
         has_made_up_values=is_confined and has_made_up_values(platform.inventory, workload),
         ignored_fields=tuple(platform.ignored_fields.get(workload.id, ())),
         guesses=tuple(platform.supplies.guesses.get(workload.id, ())),
+        may_lack_memory=platform.may_lack_memory,
+        emptied_mounts=mounts_without_driver(workload) if platform.cluster.capabilities.deploys_workloads else {},
     )
     if platform.cluster.capabilities.has_operators:
         return start

@@ -140,6 +140,10 @@ class Start(Awaited):
     """Of an application: the HTTP paths that its probes ask, also by a command."""
     needs: tuple[str, ...] = ()
     """The workloads that it may call, and the Jobs that may set its servers up."""
+    may_lack_memory: bool = False
+    """The pods of the deployment request more than sim's machine had for them."""
+    emptied_mounts: Mapping[str, str] = field(default_factory=dict)
+    """The paths at which it has an empty directory in place of an inline volume, each with the missing driver."""
 
 
 @dataclass(frozen=True, kw_only=True)

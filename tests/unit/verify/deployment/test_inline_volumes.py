@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from sim.verify.deployment.adaptations import Supply, adapt
+from sim.verify.deployment.adaptations import Supply, adapt, mounts_without_driver
 from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, known
 
 
@@ -24,3 +24,10 @@ def test_only_a_volume_that_needs_a_driver_is_replaced(source, is_replaced):
     (volume,) = adapted.objects[known(web)]["spec"]["template"]["spec"]["volumes"]
     assert volume == {"name": "scans", **({"emptyDir": {}} if is_replaced else source)}
     assert any("became an emptyDir" in note for note in adapted.notes()) is is_replaced
+
+
+def test_the_paths_of_the_replaced_volumes_are_known():
+    volumes = [{"name": "keys", "csi": {"driver": "smb.csi.k8s.io"}}, {"name": "settings", "configMap": {"name": "a"}}]
+    mounts = [{"name": volume["name"], "mountPath": f"/{volume['name']}"} for volume in volumes]
+    (web,) = inventory_of(deployment("web", pod={"volumes": volumes}, volumeMounts=mounts)).workloads
+    assert mounts_without_driver(web) == {"/keys": "smb.csi.k8s.io"}
