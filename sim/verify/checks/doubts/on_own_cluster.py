@@ -185,6 +185,7 @@ class _Case:
         failure = self.failure
         if not failure.is_of_the_program and any(words in failure.message for words in _OF_THE_NODES):
             yield Doubt("your nodes may differ from sim's")
+        yield from self._of_the_machine()
         yield from self._of_operators_secrets()
         may_lack_content = failure.is_of_the_program or "key" in failure.message
         if self.start.ignored_fields and may_lack_content and not self.is_own_mistake:
@@ -197,6 +198,17 @@ class _Case:
             yield from self.of_guesses()
             if not self.is_own_mistake:
                 yield from self._of_its_needs()
+
+    def _of_the_machine(self) -> Iterator[Doubt]:
+        """What it lacks: memory, and the drivers of inline volumes. The want of a secret shows in any way."""
+        failure = self.failure
+        if self.start.may_lack_memory and failure.reason == OOM_KILLED:
+            yield Doubt("the pods request more memory than this machine had", "Verify a part of it, with --workload.")
+        for path, driver in self.start.emptied_mounts.items() if failure.is_of_the_program else ():
+            may_miss_a_file = not self.is_own_mistake and ("secrets-store" in driver or failure.may_mean(NO_FILE))
+            if may_miss_a_file or re.search(rf"{re.escape(path.rstrip('/'))}(?![\w.-])", failure.last_error):
+                fix = "Mount a Secret or ConfigMap with its files there, in an overlay. Or verify it with --context."
+                yield Doubt(f"{path} was an empty directory, since {driver} is not installed here", fix)
 
     def _of_operators_secrets(self) -> Iterator[Doubt]:
         for object_id, manifest in self.subjects.inventory.of(*_MAKE_SECRETS):

@@ -34,6 +34,8 @@ _A_VALUE = {"guesses": [{"holder": "app", "keys": ["key"], "readers": ["API_KEY"
 _ANY_VALUES = {"guesses": [{"holder": "app"}]}
 _A_SERVER = {"guesses": [{"server": "db.example.com", "kind": "postgresql"}]}
 _ITS_SERVER = {"guesses": [{"server": "db.example.com", "kind": "postgresql", "is_configured": True}]}
+_A_SHARE = {"emptied_mounts": {"/share": "nfs"}}
+_SECRETS_STORE = {"emptied_mounts": {"/keys": "secrets-store.csi.k8s.io"}}
 _NO_NAME = {"log": "socket.gaierror: Name or service not known"}
 _ON_8080 = deployment("web", ports=[{"containerPort": 8080}])
 _REFUSED_PROBE = {"reason": "Unhealthy", "message": "probe failed: dial tcp 10.0.0.1:8008: connect: connection refused"}
@@ -57,6 +59,13 @@ _CASES = {
     "a field that is ignored": ([_WEB], {"ignored_fields": ["spec.keystores"]}, "UNKNOWN"),
     "which takes no memory": ([_WEB], {"ignored_fields": ["spec.keystores"], "reason": "OOMKilled"}, "error"),
     "a crash": ([_WEB], {}, "error"),
+    "a machine that is too small": ([_WEB], {"may_lack_memory": True, "reason": "OOMKilled"}, "UNKNOWN"),
+    "which explains no other crash": ([_WEB], {"may_lack_memory": True}, "error"),
+    "an empty file share": ([_WEB], {**_A_SHARE, "log": "python: can't open file '/share/a.py'"}, "UNKNOWN"),
+    "which has not that file": ([_WEB], {**_A_SHARE, "log": "python: can't open file '/shared.py'"}, "error"),
+    "and divides nothing": ([_WEB], {**_A_SHARE, "log": "ZeroDivisionError: division by zero"}, "error"),
+    "secrets that are not mounted": ([_WEB], {**_SECRETS_STORE, "log": "ValueError: empty key"}, "UNKNOWN"),
+    "which are no script": ([_WEB], {**_SECRETS_STORE, "log": "python: can't open file '/mian.py'"}, "error"),
     "made-up values": ([_WEB], {"has_made_up_values": True}, "UNKNOWN"),
     "which cannot explain a mount": ([_WEB], {"has_made_up_values": True, **_MISSES_A_SECRET}, "error"),
     "a late mount on a busy machine": (
