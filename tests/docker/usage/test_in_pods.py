@@ -48,6 +48,8 @@ def _manifests() -> str:
     serve = "printf open >/tmp/index.html; exec httpd -f -p 8080 -h /tmp"
     variables = [{"name": "CACHE_URL", "value": f"redis://:{_PASSWORD}@redis/0"}]
     desk = {"name": "desk", "image": "busybox", "command": ["sh", "-c", serve], "env": variables}
+    helper = {"name": "helper", "image": "busybox", "command": ["sh", "-c", "echo helper starts; exec sleep 1d"]}
+    helper["env"] = [{"name": "ROLE", "value": "helper"}]
     cache = {"image": "redis:7-alpine", "args": ["redis-server", "--appendonly", "yes", "--requirepass", _PASSWORD]}
     only_desk = {
         "podSelector": {"matchLabels": {"app": "redis"}},
@@ -56,7 +58,7 @@ def _manifests() -> str:
     return yaml.safe_dump_all(
         [
             *_server("redis", 6379, "/data", cache),
-            *_served("Deployment", "desk", 8080, {"containers": [desk], "terminationGracePeriodSeconds": 1}),
+            *_served("Deployment", "desk", 8080, {"containers": [desk, helper], "terminationGracePeriodSeconds": 1}),
             *_served("Deployment", "bare", 8080, {"containers": [{"name": "bare", "image": "sim/pause"}]}),
             _object("networking.k8s.io/v1", "NetworkPolicy", "only-desk", spec=only_desk),
         ]
@@ -112,6 +114,17 @@ def test_the_log_goes_on_across_a_restart(started: Stack) -> None:
     log = started.platform.logs("redis")
     assert "SIGTERM" in log
     assert log.count("Ready to accept connections") >= min(starts + 1, 2)
+
+
+def test_another_container_is_reached_by_its_name(started: Stack) -> None:
+    platform, client, *_ = started
+    with pytest.raises(BadInput, match=r"documented platform" if client == "products" else "no container 'absent'"):
+        platform.run(client, "true", container="absent")
+    if client == "desk":
+        assert platform.run(client, "sh", "-c", "echo $ROLE", container="helper").output == "helper\n"
+        assert platform.run(client, "sh", "-c", "echo $ROLE").output == "\n"
+        assert platform.logs(client, container="helper") == "helper starts\n"
+        assert "helper" not in platform.logs(client)
 
 
 def test_an_application_has_a_url(started: Stack) -> None:
