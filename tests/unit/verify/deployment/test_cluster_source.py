@@ -30,6 +30,7 @@ def test_the_last_line_names_what_is_still_under_way(monkeypatch, are_images_fir
 
     monkeypatch.setattr(cluster_source, "connect", lambda: None)
     monkeypatch.setattr(cluster_source, "require_fit_engine", lambda _: None)
+    monkeypatch.setattr(cluster_source, "size_warning", lambda _: nullcontext(""))
     monkeypatch.setattr(cluster_source, "own_cluster", own_cluster)
     monkeypatch.setattr(cluster_source, "images_under_way", lambda _: nullcontext(images))
     monkeypatch.setattr(cluster_source, "operators_under_way", lambda _: nullcontext())
