@@ -45,7 +45,7 @@ class Request(Struct, frozen=True, kw_only=True):
         Key(
             _Url,
             '"http://web.shop/orders?note={id}"',
-            "Required. Its host is a Service of the manifests, or a host of one of their Ingresses.",
+            "Required. Its host is a Service of the manifests, or a host of one of their Ingresses or HTTPRoutes.",
             required=True,
         ),
     ]

@@ -188,7 +188,7 @@ class Project(Struct, frozen=True):
             list[_HttpUrl],
             '["http://web.shop/products?page=2"]',
             "URLs that must work, and that `sim verify` requests during its drills. Each begins with `http://`, and its"
-            " host is a Service of the manifests.",
+            " host is a Service of the manifests, or a host of one of their Ingresses or HTTPRoutes.",
         ),
     ] = ()
     journeys: Annotated[

@@ -37,6 +37,7 @@ class RouteChecked(Event, Timed):
     """Its host and path, as they are written."""
     service: str = ""
     ingress: str = ""
+    """The Ingress or the HTTPRoute."""
     field: tuple[str | int, ...] = ()
     """That of its rule in the ``ingress``."""
     is_prefix: bool = False
@@ -54,3 +55,8 @@ class RouteChecked(Event, Timed):
     """With that message: why this does not count."""
     fix: str = ""
     """Only if the manifests are known to keep it from leading anywhere."""
+
+    @property
+    def kind(self) -> str:
+        """Ingress or HTTPRoute."""
+        return self.ingress.partition(" ")[0] or "Ingress"

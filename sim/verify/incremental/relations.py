@@ -213,7 +213,8 @@ def _is_in_reach(object_id: ObjectId, workload: Workload) -> bool:
     if object_id.kind == "Namespace":
         return object_id.name == workload.namespace
     may_be_cluster_wide = is_cluster_wide(object_id.kind) or (is_custom(object_id) and not object_id.namespace)
-    return may_be_cluster_wide or object_id.created_in == workload.namespace
+    may_reach_across = object_id.kind in {"HTTPRoute", "Gateway"}
+    return may_be_cluster_wide or may_reach_across or object_id.created_in == workload.namespace
 
 
 def _concerns(
@@ -229,7 +230,7 @@ def _concerns(
     if kind in _SELECTORS:
         written = at(data, "spec", _SELECTORS[kind])
         return selector(written).matches(workload.labels) or any(map(_BY_CONTROLLERS.search, strings_in(written)))
-    if kind == "Ingress":
+    if kind in {"Ingress", "HTTPRoute"}:
         return not services.isdisjoint(strings_in(data.get("spec")))
     by_kind = {
         "Service": object_id.name in services,

@@ -1,233 +1,140 @@
-"""The routes of the Ingresses, each as the request that its controller would send to the Service."""
+"""The routes of the Ingresses and HTTPRoutes, each as the request that its controller would send to the Service."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from fnmatch import fnmatchcase
 
 from sim.errors import BadInput
-from sim.manifests.discover.containers import at
+from sim.manifests.discover.connections.http_route_rules import http_route_rules
+from sim.manifests.discover.connections.ingress_rules import NOT_PLAIN_HTTP, PATTERN, ingress_rules
+from sim.manifests.discover.connections.route_rules import Backend, PathMatch, RouteRule, Visit, rule_for
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
-from sim.manifests.read.values import entries, labels, mapping, texts
-from sim.servers.discovered.container import FieldPath
-from sim.support.marked_yaml import Plain
-from sim.support.object_id import ObjectId
 
-_PATTERN = re.compile(r"\.[*+?]|[()*+?^$|\[\]\\{]")
 _HOST = re.compile(r"[\w.:-]+", re.ASCII)
-_NGINX = "nginx.ingress.kubernetes.io/"
-_MIDDLEWARES = "traefik.ingress.kubernetes.io/router.middlewares"
-_CHANGES_REQUESTS = re.compile(r"rewrite|strip|replace-?path|path-?prefix|add-?prefix|transforms|chain", re.IGNORECASE)
-_ANSWERS_ITSELF = re.compile(r"(permanent|temporal)-redirect$")
-_IN_A_SNIPPET = re.compile(r"\b(rewrite|return|deny|proxy_pass|set-path|proxy_set_header\s+Host)\b")
-_NAMES_A_PROTOCOL = re.compile(r"backend-protocol|ssl-passthrough|server-ssl|(ssl|grpc)-services|serversscheme")
-_ENDS_TLS = re.compile(
-    r"certificate-arn|managed-certificates|pre-shared-cert|ssl-certificate|router\.tls(?:=true|\.)|websecure"
-    r'|force-ssl-redirect=true|"HTTPS"'
-)
-_NOT_PLAIN_HTTP = re.compile(r"https|tls|ssl|grpc|h2")
+_PORT_OF_ANOTHER_PROTOCOL = re.compile(r"https|tls|ssl|grpc|h2")
+_NO_MATCHING_PATH = "sim knows no path that matches its pattern"
+_OF_ANY_PROXY = re.compile(r"x-forwarded-.*|x-real-ip|forwarded", re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class IngressRoute:
-    """One path of an Ingress, as the request that its Service gets.
+    """One backend of one rule, as the request that its Service gets.
 
     ``host`` and ``path`` are what the Service gets. ``obstacle``: why sim cannot tell or send that.
     """
 
-    ingress: ObjectId
-    field: FieldPath
-    written: str
-    """The host and the path of its rule."""
+    rule: RouteRule
+    backend: Backend
     service: Service
     port: ServicePort
     host: str
     path: str
-    is_prefix: bool
-    is_sticky: bool
-    """A cookie keeps each visitor with one pod."""
     obstacle: str
-    is_https: bool
-    """Whether its visitors come with TLS."""
-    rule: _Rule
+
+    @property
+    def written(self) -> str:
+        """The host and the path of its rule."""
+        return self.rule.host + self.rule.path + (" (with conditions)" if self.rule.has_conditions else "")
+
+    @property
+    def is_prefix(self) -> bool:
+        return self.rule.match is not PathMatch.EXACT
+
+    def host_for(self, visited: str) -> str:
+        """Returns the host that the Service gets for a visitor's."""
+        return self.host if self.rule.upstream_host and self.host else visited
 
     def forwarded(self, path: str) -> str:
         """Returns the path that the Service gets for a visitor's. Raises BadInput if sim cannot tell."""
-        try:
-            return self.rule.forwarded(path, self.service, self.port)
-        except _UnknownRequestError as error:
-            raise BadInput(f"{self.written} cannot be followed: {error}.", next_step="name the Service") from error
+        why, forwarded = _why_unknown(self.rule, self.backend, self.port), _forwarded(self.rule, path)
+        if why or forwarded is None:
+            what = f"{self.written} cannot be followed: {why or _NO_MATCHING_PATH}."
+            raise BadInput(what, next_step="name the Service")
+        return forwarded
 
 
-class _UnknownRequestError(Exception):
-    """sim cannot tell what the controller sends. The message says why."""
+def route_rules(inventory: Inventory) -> list[RouteRule]:
+    return [*ingress_rules(inventory), *http_route_rules(inventory)]
 
 
 def ingress_routes(inventory: Inventory) -> list[IngressRoute]:
     """Lists the routes that lead to a port of a Service in the manifests. The audit reports the others."""
     services = {(service.id.created_in, service.id.name): service for service in inventory.services}
     routes = []
-    for ingress_id, ingress in inventory.of("Ingress"):
-        for field, host, entry in _entries_of(ingress):
-            backend = at(entry, "backend", "service")
-            service = services.get((ingress_id.created_in, str(at(backend, "name"))))
-            for port in service.ports if service else ():
-                is_named = at(backend, "port", "number") == port.number or at(backend, "port", "name") == port.name
-                if service and is_named and port.protocol == "TCP":
-                    routes.append(
-                        _Rule(inventory=inventory, ingress=ingress_id, field=field, host=host, entry=entry).route_to(
-                            service, port
-                        )
-                    )
+    for rule in route_rules(inventory):
+        if rule.is_fallback and "defaultBackend" in rule.written_at:  # beside rules, it is usually the error page
+            continue
+        for backend in rule.backends:
+            if service := services.get((backend.namespace, backend.service)):
+                named = (port for port in service.ports if backend.port in {port.number, port.name})
+                routes += [_route(rule, backend, service, port) for port in named if port.protocol == "TCP"]
     return routes
 
 
 def public_hosts(inventory: Inventory, workload: Workload) -> list[str]:
-    """Lists the hosts under which the Ingresses reach that workload."""
+    """Lists the hosts under which the routes reach that workload."""
     routes = [route for route in ingress_routes(inventory) if workload in route.service.workloads]
     return list(dict.fromkeys(route.host for route in routes if route.host))
 
 
 def https_hosts(inventory: Inventory) -> list[str]:
     """Lists the hosts whose requests reach the Services with ``X-Forwarded-Proto: https``."""
-    return sorted({route.host for route in ingress_routes(inventory) if route.host and route.is_https})
+    return sorted({route.host for route in ingress_routes(inventory) if route.host and route.rule.is_https})
 
 
-def route_for(host: str, path: str, routes: Iterable[IngressRoute]) -> IngressRoute | None:
-    """Returns the route of a visitor's request. One for any host does not count: it would hide a misspelt one."""
-    matching = [route for route in routes if fnmatchcase(host, route.rule.host) and route.rule.matches(path)]
-    return max(
-        matching, key=lambda route: (route.rule.host == host, len(route.rule.path), not route.is_prefix), default=None
+def route_for(visit: Visit, routes: Sequence[IngressRoute]) -> IngressRoute | None:
+    """Returns the route of a visitor's request, to the backend with the most weight.
+
+    One for any host does not count: it would hide a misspelt one.
+    """
+    rule = rule_for(visit, (route.rule for route in routes if route.rule.host))
+    return max((route for route in routes if route.rule is rule), key=lambda route: route.backend.weight, default=None)
+
+
+def paths_of_host(host: str, routes: Iterable[IngressRoute]) -> list[str]:
+    return list(dict.fromkeys(route.rule.path for route in routes if route.rule.host and route.rule.serves(host)))
+
+
+def _route(rule: RouteRule, backend: Backend, service: Service, port: ServicePort) -> IngressRoute:
+    host = rule.upstream_host or rule.host.replace("*", "www")
+    is_pattern = rule.match in {PathMatch.PATTERN, PathMatch.WHOLE_PATTERN}
+    visited = PATTERN.split(rule.path.removeprefix("^"))[0] if is_pattern else rule.path
+    path = _forwarded(rule, visited)
+    obstacle = _why_unknown(rule, backend, port) or _why_no_plain_get(rule, visited)
+    if obstacle or path is None:
+        obstacle, path = obstacle or _NO_MATCHING_PATH, "/" if PATTERN.search(rule.path) else rule.path
+    return IngressRoute(
+        rule=rule,
+        backend=backend,
+        service=service,
+        port=port,
+        host=host if _HOST.fullmatch(host) else "",
+        path=f"/{path.lstrip('/')}",
+        obstacle=obstacle,
     )
 
 
-def _entries_of(ingress: Mapping[str, Plain]) -> Iterator[tuple[FieldPath, str, Plain]]:
-    for rule_index, rule in enumerate(entries(at(ingress, "spec", "rules"))):
-        for path_index, entry in enumerate(entries(at(rule, "http", "paths"))):
-            yield ("spec", "rules", rule_index, "http", "paths", path_index), str(at(rule, "host") or ""), entry
-    # Beside rules, a default backend is usually the error page.
-    if not at(ingress, "spec", "rules"):
-        yield ("spec", "defaultBackend"), "", {"backend": at(ingress, "spec", "defaultBackend")}
+def _forwarded(rule: RouteRule, path: str) -> str | None:
+    """A visitor of the root is redirected to the ``app_root``, and asks for that next."""
+    return rule.rewritten(rule.app_root if rule.app_root and path == "/" else path)
 
 
-@dataclass(frozen=True, slots=True, eq=False, repr=False)
-class _Rule:
-    inventory: Inventory
-    ingress: ObjectId
-    field: FieldPath
-    host: str
-    entry: Plain
-
-    @property
-    def path(self) -> str:
-        return str(at(self.entry, "path") or "/")
-
-    def matches(self, path: str) -> bool:
-        path_type = at(self.entry, "pathType")
-        if path_type == "Exact":
-            return path == self.path
-        if path_type == "Prefix" and not _PATTERN.search(self.path):
-            return f"{path}/".startswith(f"{self.path.rstrip('/')}/")
-        try:
-            return bool(re.match(self.path, path))
-        except re.error:
-            return False
-
-    def route_to(self, service: Service, port: ServicePort) -> IngressRoute:
-        annotations = {**self._annotations_of(service.id), **self._annotations_of(self.ingress)}
-        written = self.path
-        host = annotations.get(f"{_NGINX}upstream-vhost", self.host.replace("*", "www"))
-        obstacle = ""
-        try:
-            path = self.forwarded(_PATTERN.split(written.removeprefix("^"))[0], service, port)
-        except _UnknownRequestError as error:
-            obstacle = str(error)
-            path = "/" if _PATTERN.search(written) else written
-        return IngressRoute(
-            ingress=self.ingress,
-            field=self.field,
-            written=self.host + written,
-            service=service,
-            port=port,
-            host=host if _HOST.fullmatch(host) else "",
-            path=f"/{path.lstrip('/')}",
-            is_prefix=at(self.entry, "pathType") != "Exact",
-            is_sticky=any(
-                re.search("affinity|stick|cookie-pers", f"{key}={value}") for key, value in annotations.items()
-            ),
-            obstacle=obstacle,
-            is_https=self._has_certificate()
-            or any(_ENDS_TLS.search(f"{key}={text}") for key, text in annotations.items()),
-            rule=self,
-        )
-
-    def _has_certificate(self) -> bool:
-        for tls in entries(at(self.inventory.objects[self.ingress], "spec", "tls")):
-            if any(fnmatchcase(self.host, host) for host in texts(at(tls, "hosts")) or ["*"]):
-                return True
-        return False
-
-    def _annotations_of(self, object_id: ObjectId) -> Mapping[str, str]:
-        return labels(at(self.inventory.objects.get(object_id, {}), "metadata", "annotations"))
-
-    def forwarded(self, path: str, service: Service, port: ServicePort) -> str:
-        """Returns what becomes of a path that the rule matches."""
-        annotations = {**self._annotations_of(service.id), **self._annotations_of(self.ingress)}
-        _require_plain_http(annotations, port)
-        for key, value in annotations.items():
-            if key == f"{_NGINX}rewrite-target":
-                path = _rewritten_by_nginx(self.path, path, value)
-            elif key == f"{_NGINX}app-root" and path == "/":
-                path = value
-            elif key == "konghq.com/strip-path":
-                path = path.removeprefix(_PATTERN.split(self.path)[0]) if value == "true" else path
-            elif key == _MIDDLEWARES:
-                for name in filter(None, map(str.strip, value.split(","))):
-                    path = self._after_middleware(name, path)
-            elif _may_change_requests(key, value):
-                raise _UnknownRequestError(f"sim does not follow the annotation {key}")
-        return f"/{path.lstrip('/')}"
-
-    def _after_middleware(self, name: str, path: str) -> str:
-        for known, middleware in self.inventory.of("Middleware"):
-            if name != f"{known.created_in}-{known.name}@kubernetescrd":
-                continue
-            spec = mapping(middleware.get("spec"))
-            if prefixes := texts(at(spec, "stripPrefix", "prefixes")):
-                return path.removeprefix(next(filter(path.startswith, prefixes), ""))
-            if prefix := at(spec, "addPrefix", "prefix"):
-                return f"{prefix}{path}"
-            if replacement := at(spec, "replacePath", "path"):
-                return str(replacement)
-            if not any(map(_CHANGES_REQUESTS.search, spec)) and "redirectRegex" not in spec:
-                return path
-        raise _UnknownRequestError(f"sim does not know what the middleware {name} does")
+def _why_unknown(rule: RouteRule, backend: Backend, port: ServicePort) -> str:
+    if _PORT_OF_ANOTHER_PROTOCOL.search(port.name) or port.number in {443, 8443}:
+        return NOT_PLAIN_HTTP
+    return backend.obstacle or rule.obstacle
 
 
-def _may_change_requests(key: str, value: str) -> bool:
-    if "snippet" in key:
-        return bool(_IN_A_SNIPPET.search(value))
-    return bool(_CHANGES_REQUESTS.search(key) or _ANSWERS_ITSELF.search(key)) and not key.endswith("-log")
-
-
-def _require_plain_http(annotations: Mapping[str, str], port: ServicePort) -> None:
-    protocols = {value.lower() for key, value in annotations.items() if _NAMES_A_PROTOCOL.search(key)}
-    if protocols - {"http", "http1", "false"} or _NOT_PLAIN_HTTP.search(port.name) or port.number in {443, 8443}:
-        raise _UnknownRequestError("its backend may not speak plain HTTP")
-
-
-def _rewritten_by_nginx(pattern: str, prefix: str, target: str) -> str:
-    try:
-        match = re.match(pattern, prefix) or re.match(pattern, f"{prefix}/")
-    except re.error:
-        match = None
-    if match is None:
-        raise _UnknownRequestError("sim knows no path that matches its pattern")
-    groups = dict(enumerate(match.groups(""), 1))
-    rewritten = re.sub(r"\$(\d)", lambda reference: groups.get(int(reference[1]), ""), target)
-    if "$" in rewritten or "://" in rewritten:
-        raise _UnknownRequestError(f"sim does not follow the rewrite to {target}")
-    return rewritten
+def _why_no_plain_get(rule: RouteRule, path: str) -> str:
+    """Says why a GET of that path, without further headers, is no request that the rule would forward."""
+    if rule.has_conditions:
+        return "it takes only requests with a certain method, header or query"
+    if rule.match is PathMatch.WHOLE_PATTERN and not rule.takes(Visit(host=rule.host, path=path)):
+        return _NO_MATCHING_PATH
+    changes = rule.request_headers
+    if names := [name for name in (*changes.replaced, *changes.added) if not _OF_ANY_PROXY.fullmatch(name)]:
+        return f"its filter sets the header {names[0]}, which sim's requests lack"
+    return ""

@@ -1,4 +1,4 @@
-"""Whether the project's URLs, the Ingresses' routes and the paths that sim has guessed work before any fault."""
+"""Whether the project's URLs, the public routes and the paths that sim has guessed work before any fault."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def _judge_route(route: RouteChecked, running: Running) -> Result | None:
         return None
     reply = route.replies[0]
     if reply.status in {HTTPStatus.NOT_FOUND, HTTPStatus.BAD_REQUEST} and not route.has_path_below:
-        message = f"Nothing below the Ingress path {route.name} answered: GET {reply.path} gets {reply.status}."
+        message = f"Nothing below the {route.kind} path {route.name} answered: GET {reply.path} gets {reply.status}."
         return NOT_SERVED.failed(subject, message, *_differences(route, route.replies), **details)
     message = f"GET {reply.path} with Host: {reply.host} answers {reply.status}"
     if reply.status == HTTPStatus.NOT_FOUND:

@@ -75,7 +75,7 @@ URL_FAILS = Rule(
     "A URL under urls does not work",
     promise="The URLs under urls work",
     finds="Before any fault, a URL of `urls` keeps failing through its Service or on one of its pods, also under the "
-    "public host. It may ask for a login. One that names no Service of the manifests is UNKNOWN.",
+    "public host. It may ask for a login. One that names no Service or route of the manifests is UNKNOWN.",
     reason="You have named it as a page that your users need, and no probe asks it.",
     fix="Correct the setting or the code behind the quoted log, or the URL in sim.toml.",
 )
@@ -83,9 +83,9 @@ ROUTE_FAILS = Rule(
     "route-fails",
     Step.SURVIVES,
     Severity.ERROR,
-    "An Ingress route does not work",
-    promise="Ingress routes lead to pages that answer",
-    finds="Before any fault, the request that an Ingress forwards, with its host and after its rewrite, keeps getting "
+    "A route of an Ingress or an HTTPRoute does not work",
+    promise="Public routes lead to pages that answer",
+    finds="Before any fault, the request that a route forwards, with its host and after its rewrite, keeps getting "
     "a server error or no answer, is rejected for its host, or is an Exact path that answers 404.",
     reason="The pods are Ready, and every visitor of that route gets an error.",
     fix="Correct the route's path, rewrite or backend, or what fails in the quoted log.",
@@ -94,8 +94,8 @@ NOT_SERVED = Rule(
     "route-not-served",
     Step.SURVIVES,
     Severity.WARNING,
-    "Nothing below an Ingress path answered",
-    finds="The prefix of an Ingress route answers 404 or 400, and sim knows no path below it that is served.",
+    "Nothing below a route's path answered",
+    finds="The prefix of an Ingress or an HTTPRoute answers 404 or 400, and sim knows no path below it that is served.",
     reason="If the application does not serve that prefix, every visitor gets 404. If it does, sim has tested none "
     "of its pages.",
     fix="Name a page below it under urls in sim.toml. If there is none, add a rewrite or set the base path.",

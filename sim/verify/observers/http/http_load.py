@@ -18,6 +18,8 @@ from sim.history import Outcome
 from sim.load.direct import DirectLoad
 from sim.load.open_loop import Segment
 from sim.manifests.discover.connections.hosts import resolve
+from sim.manifests.discover.connections.ingress_routes import ingress_routes, paths_of_host, route_for
+from sim.manifests.discover.connections.route_rules import Visit
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort
 from sim.servers.endpoint import Endpoint
@@ -46,7 +48,7 @@ _URL_EXAMPLE = "--url http://SERVICE[.NAMESPACE][:PORT]/PATH"
 
 @dataclass(frozen=True, slots=True)
 class UrlTarget:
-    """Where a URL leads. ``host`` is the URL's, and ``path`` has its query."""
+    """Where a URL leads. ``host`` and ``path`` are what the Service gets, and ``path`` has the query."""
 
     service: Service
     port: ServicePort
@@ -55,7 +57,40 @@ class UrlTarget:
 
 
 def target_of(url: str, inventory: Inventory) -> UrlTarget:
-    """The port of a Service of the manifests that the URL names. Raises BadInput otherwise: load goes nowhere else."""
+    """The port of a Service of the manifests that the URL names, by itself or by a route's host.
+
+    Raises BadInput otherwise: load goes nowhere else.
+    """
+    try:
+        return service_target_of(url, inventory)
+    except BadInput:
+        if (target := _route_target_of(url, inventory)) is None:
+            raise
+        return target
+
+
+def _route_target_of(url: str, inventory: Inventory) -> UrlTarget | None:
+    """Returns None unless it has the host of a route. Raises BadInput if that leads it to no pods."""
+    try:
+        parts = urlsplit(url)
+    except ValueError:
+        return None
+    visit = Visit(host=parts.hostname or "", path=parts.path or "/", query=parts.query)
+    routes = ingress_routes(inventory)
+    paths = paths_of_host(visit.host, routes)
+    if not paths or parts.scheme not in {"http", "https"} or parts.username is not None:
+        return None
+    route = route_for(visit, routes)
+    if route is None or not route.service.workloads:
+        raise BadInput(
+            f"No route of {visit.host} leads {visit.path} to pods.", evidence=f"its paths: {', '.join(paths)}"
+        )
+    path = route.forwarded(visit.path) + (f"?{parts.query}" if parts.query else "")
+    return UrlTarget(service=route.service, port=route.port, host=route.host_for(visit.host), path=path)
+
+
+def service_target_of(url: str, inventory: Inventory) -> UrlTarget:
+    """The port of the Service whose name is the URL's host. Raises BadInput."""
     try:
         parts = urlsplit(url)
         host = parts.hostname or ""

@@ -68,7 +68,7 @@ def unusable_urls(inventory: Inventory, options: LiveOptions) -> Iterator[tuple[
 
 
 def declared_routes(inventory: Inventory, options: LiveOptions) -> list[tuple[ServicePath, IngressRoute | None]]:
-    """Lists the project's URLs, and then the Ingresses' routes, each with its rule. None in the user's cluster."""
+    """Lists the project's URLs, and then the public routes, each with its rule. None in the user's cluster."""
     if not options.capabilities.may_change_workloads:
         return []
     declared: list[tuple[ServicePath, IngressRoute | None]] = []

@@ -254,8 +254,8 @@ class _Checks:
             source=trial.source,
             name=rule.written if rule else names[trial.source] + route.path,
             service=str(route.service.id),
-            ingress=str(rule.ingress) if rule else "",
-            field=rule.field if rule else (),
+            ingress=str(rule.rule.source) if rule else "",
+            field=rule.rule.written_at if rule else (),
             is_prefix=bool(rule and rule.is_prefix),
             has_path_below=rule is not None
             and any(_forwards(rule, path) for path in self._known_paths(route, of_port)),

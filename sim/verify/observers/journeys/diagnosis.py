@@ -231,7 +231,7 @@ class Diagnosis:
 
     def _of_own_state(self, tried: JourneyTried, owners: tuple[str, ...] = ()) -> JourneyTried:
         routes = ingress_routes(self.site.platform.inventory)
-        if any(route.is_sticky and route.service.id in self.site.path.services for route in routes):
+        if any(route.rule.is_sticky and route.service.id in self.site.path.services for route in routes):
             return replace(tried, fix="Its Ingress keeps a visitor with one pod, and sim does not: try one replica.")
         return self._blame(tried, owners or tried.entries, _SHARE_STATE)
 

@@ -1,17 +1,19 @@
-"""Where a journey's request enters the cluster, and what the Ingress and a browser would add to it. Pure."""
+"""Where a journey's request enters the cluster, and what its route and a browser would add to it. Pure."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from urllib.parse import urlsplit
 
 from sim.errors import BadInput
-from sim.manifests.discover.connections.ingress_routes import ingress_routes, route_for
+from sim.manifests.discover.connections.ingress_routes import ingress_routes, paths_of_host, route_for
+from sim.manifests.discover.connections.route_rules import Visit
 from sim.manifests.discover.connections.spelling import misspelling_of
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Service, ServicePort, Workload
 from sim.support.settings.journeys import Command
-from sim.verify.observers.http.http_load import target_of
+from sim.verify.observers.http.http_load import service_target_of
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -33,28 +35,29 @@ class Entrances:
         self._routes = [route for route in ingress_routes(inventory) if route.service.workloads]
         self._by_service_name: dict[str, Entrance] = {}
 
-    def of(self, url: str) -> Entrance:
+    def of(self, url: str, method: str = "GET", headers: Mapping[str, str] | None = None) -> Entrance:
         """Raises BadInput."""
         parts = urlsplit(url)
         host, path = parts.hostname or "", parts.path or "/"
         try:
             entrance = replace(self._of_service(parts.netloc), path=path)
         except BadInput as error:
-            route = route_for(host, path, self._routes)
+            visit = Visit(host=host, path=path, method=method, query=parts.query, headers=headers or {})
+            route = route_for(visit, self._routes)
             if route is None:
                 raise self._leads_nowhere(host, path, error) from None
             entrance = Entrance(
                 service=route.service,
                 port=route.port,
-                host=host if "*" in route.rule.host else route.host or host,
+                host=route.host_for(host),
                 path=route.forwarded(path),
-                is_https=route.is_https,
+                is_https=route.rule.is_https,
             )
         return replace(entrance, is_https=entrance.is_https or parts.scheme == "https")
 
     def _of_service(self, netloc: str) -> Entrance:
         if netloc not in self._by_service_name:
-            target = target_of(f"http://{netloc}", self._inventory)
+            target = service_target_of(f"http://{netloc}", self._inventory)
             routes = [route for route in self._routes if route.service.workloads == target.service.workloads]
             route = max(routes, key=lambda route: (route.port == target.port, bool(route.host)), default=None)
             self._by_service_name[netloc] = Entrance(
@@ -62,12 +65,12 @@ class Entrances:
                 port=target.port,
                 host=(route and route.host) or netloc,
                 path="/",
-                is_https=bool(route and route.is_https),
+                is_https=bool(route and route.rule.is_https),
             )
         return self._by_service_name[netloc]
 
     def _leads_nowhere(self, host: str, path: str, error: BadInput) -> BadInput:
-        if paths := [route.rule.path for route in self._routes if route.rule.host == host]:
+        if paths := paths_of_host(host, self._routes):
             return BadInput(f"No route of {host} leads {path} to pods.", evidence=f"its paths: {', '.join(paths)}")
         hosts = [route.rule.host for route in self._routes]
         for service in self._inventory.services:

@@ -42,7 +42,7 @@ class JourneyPath:
 
 def destination_of(request: Request, inventory: Inventory) -> Entrance:
     """The Service and port that the request leads to. Raises BadInput."""
-    return Entrances(inventory).of(request.url)
+    return Entrances(inventory).of(request.url, request.method, request.headers)
 
 
 def paths_of(journeys: Iterable[Journey], inventory: Inventory) -> Iterator[JourneyPath]:

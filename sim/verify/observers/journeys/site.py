@@ -61,7 +61,7 @@ class ClusterSite:
     def send(self, request: Request, encoded: Encoded, timeout_s: float) -> HttpResponse:
         self._raise_if_stopped()
         path, mark, query = encoded.target.partition("?")
-        entrance = self._entrance_of(urlsplit(request.url)._replace(path=path).geturl())
+        entrance = self._entrance_of(request, urlsplit(request.url)._replace(path=path).geturl())
         if entrance.service.id.created_in not in self.path.namespaces:  # nobody has consented to that one
             raise RigError(f"{request} leads to {entrance.service.id}, which none of the journey's URLs names")
         address, port = self._address_of(entrance)
@@ -80,7 +80,7 @@ class ClusterSite:
         )
 
     def public_origin(self, request: Request) -> tuple[str, str]:
-        entrance = self._entrance_of(request.url)
+        entrance = self._entrance_of(request, request.url)
         return "https" if entrance.is_https else "http", entrance.host
 
     def execute(self, command: Command, words: Sequence[str]) -> tuple[int, str]:
@@ -94,10 +94,10 @@ class ClusterSite:
             raise RigError(f"{workload.name} is left alone: {why}")
         return streams.execute(platform.cluster.api, pods[0], command.container or main_container(workload).name, words)
 
-    def _entrance_of(self, url: str) -> Entrance:
+    def _entrance_of(self, request: Request, url: str) -> Entrance:
         self._entrances = self._entrances or Entrances(self.platform.inventory)
         try:
-            return self._entrances.of(url)
+            return self._entrances.of(url, request.method, request.headers)
         except BadInput as error:
             raise RigError(error.what) from error
 
