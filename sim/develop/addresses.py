@@ -1,4 +1,7 @@
-"""Gives each workload ports on loopback that outlive its pods: a NodePort Service, which the agent forwards."""
+"""Gives each workload and each public host ports on loopback that outlive the pods.
+
+Each has a NodePort Service, which the agent forwards.
+"""
 
 from __future__ import annotations
 
@@ -8,17 +11,28 @@ from typing import Any
 
 from sim.clock import SystemClock
 from sim.cluster.api import KubernetesApi
-from sim.cluster.ports.local_ports import ALIAS_PREFIX, USUAL_PREFIX, WANTED_PREFIX, local_port
+from sim.cluster.ports.local_ports import (
+    ALIAS_PREFIX,
+    ROUTES_ANNOTATION,
+    ROUTES_PORT,
+    USUAL_PREFIX,
+    WANTED_PREFIX,
+    local_port,
+)
+from sim.cluster.ports.route_table import RouteTable
 from sim.cluster.resources import SERVICES, Object, name_of, namespace_of
+from sim.develop.routes import PublicHost, ignored_in, route_tables
 from sim.develop.workloads import Workloads
 from sim.engine.images.recipe import short_key
 from sim.errors import Refused
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.support.waiting import poll
+from sim.topology.plan.model import LOOPBACK
 from sim.verify.cluster.view import controller_of
 
 _LABEL = "sim.local/address-of"
+_ROUTES_NAMESPACE = "kube-system"
 _AGENT_TIMEOUT_S = 60.0
 Ports = Mapping[str, Mapping[int, int]]
 """By workload and by the port of its pods, a port on 127.0.0.1."""
@@ -39,32 +53,42 @@ Addresses = Mapping[str, Mapping[int, LocalAddress]]
 def publish_addresses(
     api: KubernetesApi, workloads: Workloads, primaries: Mapping[str, str], wanted: Ports
 ) -> list[str]:
-    """Returns why workloads have not got theirs.
+    """Returns why workloads or hosts have not got theirs.
 
     ``primaries``: by workload, the pod that takes its writes. A wanted port stays until another is wanted.
     """
-    failures = []
     present = _services(api)
+    services = {}
     for name, workload in workloads.by_name.items():
         if not workloads.ports(workload) or not workload.labels:
             continue
-        service = _service(workloads, workload, primaries.get(name, ""))
-        annotations = present.pop(_key(workload), {}).get("metadata", {}).get("annotations", {})
+        service = services[name] = _service(workloads, workload, primaries.get(name, ""))
+        annotations = present.get(_key(workload), {}).get("metadata", {}).get("annotations", {})
         service["metadata"]["annotations"] |= {
             **{key: port for key, port in annotations.items() if key.startswith(WANTED_PREFIX)},
             **{f"{WANTED_PREFIX}{port}": str(local) for port, local in wanted.get(name, {}).items()},
         }
+    for table in route_tables(workloads.inventory):
+        services[f"the host {table.host or '*'}"] = _route_service(table)
+    return _publish(api, services, present)
+
+
+def _publish(api: KubernetesApi, services: Mapping[str, Object], present: Mapping[str, Object]) -> list[str]:
+    """Has these Services, each by what it leads to, in place of the ``present`` ones. Returns what has failed."""
+    failures = []
+    names = {service["metadata"]["labels"][_LABEL]: name for name, service in services.items()}
+    for name, service in services.items():
         try:
             api.apply(SERVICES, service)
         except Refused as error:  # as by a ResourceQuota
             failures.append(f"{name} has no address, since its NodePort Service was rejected: {error.what}")
-    for unneeded in present.values():
-        api.delete(SERVICES, namespace_of(unneeded), name_of(unneeded))
+    for key in present.keys() - names.keys():
+        api.delete(SERVICES, namespace_of(present[key]), name_of(present[key]))
     poll(lambda: all(map(_is_forwarded, _services(api).values())), SystemClock(), deadline_s=_AGENT_TIMEOUT_S)
-    waiting = {key for key, service in _services(api).items() if not _is_forwarded(service)}
-    for name, workload in workloads.by_name.items():
-        if _key(workload) in waiting:
-            failures.append(f"the port of {name} was not open after {_AGENT_TIMEOUT_S:g} s. Try another with --port")
+    for key, service in _services(api).items():
+        if key in names and not _is_forwarded(service):
+            why = f"the port of {names[key]} was not open after {_AGENT_TIMEOUT_S:g} s"
+            failures.append(f"{why}. Try another with --port" if "selector" in service["spec"] else why)
     return failures
 
 
@@ -77,6 +101,34 @@ def read_addresses(api: KubernetesApi, workloads: Workloads) -> Addresses:
                 alias = service["metadata"]["annotations"].get(f"{ALIAS_PREFIX}{port}", "")
                 addresses[name][port] = LocalAddress(local, alias.partition(":")[0])
     return addresses
+
+
+def read_public_hosts(api: KubernetesApi, workloads: Workloads) -> list[PublicHost]:
+    """Lists those that have their address."""
+    tables = route_tables(workloads.inventory)
+    services = _services(api) if tables else {}
+    hosts = []
+    for table in tables:
+        service = services.get(_host_key(table))
+        if port := service and local_port(service, ROUTES_PORT):
+            hosts.append(PublicHost(table.host, f"http://{LOOPBACK}:{port}", ignored_in(table)))
+    return hosts
+
+
+def _host_key(table: RouteTable) -> str:
+    return short_key(["host", table.host])
+
+
+def _route_service(table: RouteTable) -> Object:
+    return {
+        "metadata": {
+            "name": f"sim-{_host_key(table)}",
+            "namespace": _ROUTES_NAMESPACE,
+            "labels": {_LABEL: _host_key(table)},
+            "annotations": {ROUTES_ANNOTATION: table.to_text()},
+        },
+        "spec": {"type": "NodePort", "ports": [{"port": ROUTES_PORT}]},
+    }
 
 
 def _key(workload: Workload) -> str:

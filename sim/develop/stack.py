@@ -15,9 +15,10 @@ from sim.cluster.inspection.readiness import has_condition
 from sim.cluster.lifecycle import open_cluster
 from sim.cluster.pods.view import PodView
 from sim.cluster.resources import Object, name_of, namespace_of
-from sim.develop.addresses import Addresses, Ports, publish_addresses, read_addresses
+from sim.develop.addresses import Addresses, Ports, publish_addresses, read_addresses, read_public_hosts
 from sim.develop.control import WorkloadControl
 from sim.develop.data import ServerData
+from sim.develop.routes import PublicHost
 from sim.develop.saved import load_deployment, save_deployment
 from sim.develop.variables import LocalVariables
 from sim.develop.workloads import JOB, Workloads
@@ -149,6 +150,10 @@ class ManifestStack(LiveStack):
             warn(failure)
         self.addresses = read_addresses(self.running.api, self.workloads)
         return self.addresses
+
+    def public_hosts(self) -> list[PublicHost]:
+        """Those of its Ingresses and HTTPRoutes, which get their addresses with the workloads."""
+        return read_public_hosts(self.running.api, self.workloads) if self.addresses else []
 
     def variables(self) -> LocalVariables:
         return LocalVariables(self.workloads, self.addresses)

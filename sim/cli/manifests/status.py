@@ -9,6 +9,7 @@ from itertools import groupby
 import click
 
 from sim.cli.stack.status_view import FIDELITY_MARKS, fault_warnings
+from sim.develop.routes import PublicHost
 from sim.develop.stack import OUTDATED, ManifestStack
 from sim.develop.watch.copying import has_copied_files
 from sim.develop.workloads import APPLICATION
@@ -37,6 +38,7 @@ def print_workloads(stack: ManifestStack, *, as_json: bool) -> int:
     recovered -= stack.deployment.unapplied
     failures = {subject: why for subject, why in stack.deployment.failures.items() if subject not in recovered}
     condition = "degraded" if unwell or failures else "ready"
+    hosts = stack.public_hosts()
     warning = freshness.unreturned_data_warning(stack.id)
     if as_json:
         document = {
@@ -47,6 +49,7 @@ def print_workloads(stack: ManifestStack, *, as_json: bool) -> int:
             "namespace": stack.plan.namespace,
             "created_at": stack.saved.created_at,
             "servers": plain(rows),
+            "routes": plain(hosts),
             "failures": failures,
             "next": {"kubeconfig": str(stack.running.cluster.kubeconfig)},
         }
@@ -54,7 +57,7 @@ def print_workloads(stack: ManifestStack, *, as_json: bool) -> int:
         if warning:
             click.echo(wrapped(warning, "warning: ", "  "), err=True)
     else:
-        lines = [f"stack {stack.id}: {condition}", *_table(rows)]
+        lines = [f"stack {stack.id}: {condition}", *_table(rows), *_routes(hosts)]
         for subject, why in failures.items():
             what = "was not applied" if subject in stack.deployment.unapplied else "did not start"
             lines += ["", f"{subject} {what}:", *map(wrapped, why.splitlines())]
@@ -82,6 +85,17 @@ def _table(rows: Sequence[ServerRow]) -> Iterator[str]:
         yield "◐ the same software, in sim's own build"
     if Fidelity.STAND_IN in fidelities:
         yield "○ a stand-in. For your image, add --build, --pull or --image"
+
+
+def _routes(hosts: Sequence[PublicHost]) -> Iterator[str]:
+    if not hosts:
+        return
+    names = [each.host or "any host" for each in hosts]
+    yield from ("", "Routes")
+    for name, each in zip(names, hosts, strict=True):
+        yield f"  {name:<{max(map(len, names))}}  {each.url}"
+        if each.ignored:
+            yield wrapped(f"ignores {', '.join(each.ignored)}", "    ", "    ")
 
 
 def _addresses(row: ServerRow) -> str:

@@ -74,6 +74,8 @@ def _of_manifests(stack_id: str, name: str | None) -> Mapping[str, str]:
     stack = open_manifests(stack_id)
     local = stack.variables()
     variables = local.of_all() if name is None else local.of(stack.workload_called(name))
+    if name is None:
+        variables = {each.variable: each.url for each in stack.public_hosts()} | variables
     for warning in dict.fromkeys(local.warnings):
         click.echo(f"warning: {warning}", err=True)
     return variables

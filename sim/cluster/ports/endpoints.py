@@ -71,7 +71,9 @@ def is_ready(endpoint: Object) -> bool:
     return (endpoint.get("conditions") or {}).get("ready") is not False
 
 
-def service_ports(services: Iterable[Object], slices: Iterable[Object], subnet: str) -> tuple[PortEndpoints, ...]:
+def service_ports(
+    services: Iterable[Object], slices: Iterable[Object], subnet: str, *, with_headless: bool = False
+) -> tuple[PortEndpoints, ...]:
     """The ports of all Services that have an address.
 
     A slice written by hand can name any address. Those that are no pod addresses of ``subnet`` are left out, so that
@@ -84,7 +86,7 @@ def service_ports(services: Iterable[Object], slices: Iterable[Object], subnet: 
     for service in sorted(services, key=service_key):
         spec = service["spec"]
         key = service_key(service)
-        if spec.get("clusterIP", "") in {"", HEADLESS}:
+        if spec.get("clusterIP", "") in {"", HEADLESS} and not with_headless:
             continue
         for port in spec.get("ports") or ():
             endpoints = {

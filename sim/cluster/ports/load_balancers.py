@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
 
 from sim.cluster.agent_context import AgentContext
 from sim.cluster.api import NOT_FOUND
@@ -15,12 +16,22 @@ from sim.cluster.controller import Controller
 from sim.cluster.events import Events
 from sim.cluster.ports.endpoints import Endpoint, service_key, service_ports
 from sim.cluster.ports.forwarder import Forwarder
-from sim.cluster.ports.local_ports import ALIAS_PREFIX, ANNOTATION_PREFIX, USUAL_PREFIX, WANTED_PREFIX, local_port
+from sim.cluster.ports.local_ports import (
+    ALIAS_PREFIX,
+    ANNOTATION_PREFIX,
+    ROUTES_ANNOTATION,
+    USUAL_PREFIX,
+    WANTED_PREFIX,
+    local_port,
+)
 from sim.cluster.ports.published import published_endpoints
 from sim.cluster.resources import ENDPOINT_SLICES, SERVICES, Object
 from sim.errors import Refused
 from sim.servers.endpoint import Endpoint as HostPort
 from sim.topology.plan.model import LOOPBACK
+
+if TYPE_CHECKING:
+    from sim.cluster.ports.route_proxies import RouteProxies
 
 _LOAD_BALANCER = "LoadBalancer"
 
@@ -41,6 +52,7 @@ class LoadBalancers:
         self._context = context
         self._loop = loop
         self._forwarders: dict[_Key, Forwarder] = {}
+        self._proxies: RouteProxies | None = None
         self._adopting = True
         """At first the ports that an earlier agent published come before the node ports, so that clients keep them."""
 
@@ -57,16 +69,29 @@ class LoadBalancers:
             )
             if port.protocol == "TCP"
         }
+        proxies = self._proxies_for(services)
         for key, service in wanted.items():
             port = ports[service_key(service), key[1]]
             forwarder = self._forwarders.get(key) or Forwarder(self._loop)
-            forwarder.lead_to(self._reachable(port.usable()), sticky=port.sticky)
+            proxy = proxies.get(key[0])
+            forwarder.lead_to([proxy] if proxy else self._reachable(port.usable()), sticky=port.sticky)
             if key not in self._forwarders:
                 self._listen(forwarder, service, key)
                 self._forwarders[key] = forwarder
         self._adopting = False
         for service in services:
             self._publish(service, {key[1]: self._forwarders[key] for key in _exposed_ports(service)})
+
+    def _proxies_for(self, services: Sequence[Object]) -> Mapping[str, Endpoint]:
+        """Returns where the Services with a route table lead, by their uids."""
+        entrances = [each for each in services if ROUTES_ANNOTATION in (each["metadata"].get("annotations") or {})]
+        if self._proxies is None:
+            if not entrances:
+                return {}
+            from sim.cluster.ports.route_proxies import RouteProxies  # noqa: PLC0415 - slow to load
+
+            self._proxies = RouteProxies(self._loop, self._context.cluster.subnet, self._reachable)
+        return self._proxies.reconcile(entrances, services, self._context.cache.store(ENDPOINT_SLICES).objects())
 
     def _reachable(self, endpoints: Sequence[Endpoint]) -> list[Endpoint]:
         targets = [HostPort(endpoint.address, endpoint.port) for endpoint in endpoints]

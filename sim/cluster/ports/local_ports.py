@@ -12,6 +12,8 @@ USUAL_PREFIX = "sim.local/usual-port-"
 """Likewise, for the port that clients assume. The agent also listens there, on a loopback address of its own."""
 ALIAS_PREFIX = f"{ANNOTATION_PREFIX}alias-"
 """Likewise, for that address and port. macOS has no such addresses."""
+ROUTES_ANNOTATION, ROUTES_PORT = "sim.local/routes", 80
+"""The value is a route table. That port of the Service then leads to a proxy which follows it, and not to pods."""
 
 
 def local_port(service: Object, port: int, prefix: str = ANNOTATION_PREFIX) -> int | None:
