@@ -34,9 +34,9 @@ _WARM_UP_S = 3.0
 def flows_of(stack: ManifestStack, project: Project) -> Iterator[dict[str, Flow]]:
     """Yields those that work, by the name of their journey or their Service. Raises SimError."""
     with attached(stack.running, stack.deployment) as platform:
-        recorder = platform.recorder
+        recorder, journeys = platform.recorder, stack.deployment.left_out.remaining_journeys(project.journeys)
         balancer = Balancer(platform)
-        with closing(balancer.pool), tried_journeys(platform, recorder, project.journeys, None) as tried:
+        with closing(balancer.pool), tried_journeys(platform, recorder, journeys, None) as tried:
             for journey in JourneyTried.all_in(recorder.history):
                 if not journey.is_ok:
                     raise RigError(f"{journey.target} does not work: {journey.message}.", next_step=journey.fix)

@@ -22,6 +22,7 @@ from sim.support.object_id import ObjectId
 from sim.support.redaction import GATE
 from sim.support.whole_files import replace_file
 from sim.verify.cluster.deployed import Deployed
+from sim.verify.left_out import LeftOut
 from sim.verify.sources import Sources
 
 _FILE = "deployment.json"
@@ -50,6 +51,7 @@ class SavedDeployment:
     """Those of the failures whose edit is not applied. Their earlier version may run well."""
     version: str = ""
     """Changes with the workloads, and so with their migrations."""
+    left_out: LeftOut = field(default_factory=LeftOut)
 
     def with_written_logins(self, workloads: Container[str] | None = None) -> SavedDeployment:
         """Returns it without the logins that these servers, or all, were found to have in place of the manifests'."""

@@ -36,6 +36,7 @@ from sim.stacks.saved import active_faults, checkpoints, cluster_state, freshnes
 from sim.stacks.saved.checkpoints import FIRST_START, Checkpoint
 from sim.stacks.saved.snapshot_file import OF_MANIFESTS, SnapshotFile, write_archive
 from sim.support.waiting import wait_until
+from sim.verify.left_out import LeftOut
 from sim.verify.sources import Sources
 
 _FILES, _ROWS = "files.tar", "rows/"
@@ -59,6 +60,7 @@ class SavedStack:
     """By the reference in the objects, what ran in its place."""
     claims: list[Object] = field(default_factory=list)
     """The PVCs that no pod has, as after a StatefulSet was scaled down. The objects may not create them."""
+    left_out: LeftOut = field(default_factory=LeftOut)
 
 
 _SAVED = TypeAdapter(SavedStack)
@@ -121,6 +123,7 @@ def _describe(stack: ManifestStack, checkpoint: Checkpoint, rows: list[str]) -> 
         images=dict(_replaced_images(stack.workloads, applied)),
         sources=stack.deployment.sources and _without_values(stack.deployment.sources),
         claims=list(_unused_claims(stack.running.api.items(CLAIMS), stack.running.api.items(PODS))),
+        left_out=stack.deployment.left_out,
     )
 
 

@@ -23,7 +23,7 @@ from sim.develop.saved import load_deployment, save_deployment
 from sim.develop.variables import LocalVariables
 from sim.develop.workloads import JOB, Workloads
 from sim.engine.connection import connect
-from sim.errors import NeedsDocumentedPlatform, Unreachable
+from sim.errors import BadInput, NeedsDocumentedPlatform, Unreachable
 from sim.manifests.discover.model import Workload
 from sim.servers.data_parts import Part, RecordedContents
 from sim.servers.endpoint import Endpoint, Probe
@@ -110,6 +110,9 @@ class ManifestStack(LiveStack):
 
     def workload_called(self, name: str) -> Workload:
         """Raises BadInput."""
+        if name in self.deployment.left_out.names:
+            what = f"Stack {self.id} has only a part of its deployment, without {name}."
+            raise BadInput(what, next_step=f"add --only {name} to sim up")
         return self.workloads.by_name[server_called(name, self._whole_plan).app]
 
     def follow_pods(self) -> None:

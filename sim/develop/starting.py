@@ -194,6 +194,7 @@ def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, options: Liv
             built=built,
             failures=failures,
             unapplied=frozenset(unapplied),
+            left_out=options.left_out,
         )
         save_deployment(platform.cluster.kept.id, with_earlier_versions(saved, before))
         if options.stack and (options.keep or cluster_state.developed_in(options.stack)):

@@ -31,6 +31,7 @@ from sim.topology.plan.model import ServerKind
 from sim.verdict import Fidelity
 from sim.verify.images import ImageOptions, paired_builds, with_repositories
 from sim.verify.options import LiveOptions
+from sim.verify.part import with_part
 from sim.verify.sources import Sources
 
 
@@ -68,7 +69,7 @@ class ManifestPlatform(Platform):
         del self._resets.notes[:], self._stack.checkpoints.notes[:]
         return self._resets.was_quick, notes
 
-    def _absent(self, name: str) -> BadInput | None:  # noqa: ARG002 - all workloads are started
+    def _absent(self, name: str) -> BadInput | None:  # noqa: ARG002 - workload_called says what was left out
         return None
 
     def _operator(self, kind: ServerKind) -> Mapping[str, str]:
@@ -99,6 +100,8 @@ def started_manifests(arguments: Sequence[str], images: Mapping[str, str], say: 
         supply=project.supply,
         project=project,
     )
+    if sources.part:
+        options, _ = with_part(options, units[0], sources.part)
     with started_stack(sources, units, options, say) as started:
         started.stack.publish_addresses({})
         if FIRST_START not in checkpoints.names(options.stack):
@@ -114,13 +117,15 @@ def _sources_of(arguments: Sequence[str], project: Project) -> Sources:
     parser.add_argument("--set", action="append", default=[])
     parser.add_argument("--release", default=DEFAULT_RELEASE)
     parser.add_argument("-n", "--namespace", default="")
+    parser.add_argument("--only", action="append", default=[])
     try:
         given, paths = parser.parse_known_args(arguments)
     except argparse.ArgumentError as error:
         raise BadInput(f"sim_manifests: {error}.") from error
     units = project.units if project.verify == tuple(map(Path, paths)) else ()
     sources = Sources((), tuple(given.values), given.release, given.namespace, units=units, settings=tuple(given.set))
-    return replace(sources, pull=project.pull).with_arguments(paths, project)
+    only = tuple(name for names in given.only for name in names.split(","))
+    return replace(sources, pull=project.pull, only=only).with_arguments(paths, project)
 
 
 def not_held_of(stack_id: str) -> list[str]:

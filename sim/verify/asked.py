@@ -118,6 +118,7 @@ def _workloads(context: Verification, live_steps: Sequence[Step]) -> Iterator[As
             place=inventory.locate(workload.id),
         )
         stand_ins = _chosen_stand_ins(workload, options.images)
+        is_left_out = workload.id in options.left_out.objects
         if workload.id.kind == "CronJob":
             is_left_out = workload.id not in cron_jobs or bool(stand_ins)
             yield replace(asked, step=Step.SURVIVES, is_scheduled=True, is_left_out=is_left_out)
@@ -126,7 +127,7 @@ def _workloads(context: Verification, live_steps: Sequence[Step]) -> Iterator[As
                 asked,
                 chosen_stand_ins=stand_ins,
                 fix=_how_to_run(workload, inventory),
-                is_left_out=is_narrowed and workload.id not in options.workloads,
+                is_left_out=is_left_out or (is_narrowed and workload.id not in options.workloads),
                 needs_a_drill=_has_all_drills(context) and not workload.runs_to_completion,
             )
 
@@ -174,8 +175,10 @@ def _journeys(context: Verification) -> Iterator[Asked]:
 
 
 def _misses_the_named_workloads(context: Verification, journey_name: str) -> bool:
-    """Whether ``--workload`` is given, and the journey passes none of those workloads."""
+    """Whether the journey is outside the part, or passes none of the workloads that ``--workload`` names."""
     options = context.options
+    if journey_name in options.left_out.journeys:
+        return True
     if not options.workloads:
         return False
     from sim.verify.observers.journeys.path import paths_of  # noqa: PLC0415 - only a live step needs it
@@ -190,6 +193,8 @@ def _objectives(context: Verification) -> Iterator[Asked]:
     all_servers = [server.workload.id for server in inventory.stateful]
     journey_names = {journey.name for journey in options.project.journeys}
     sends_no_load = NO_DRILLS in options.drills or options.load.max_rate_per_s == 0
+    left_out = {*map(str, options.left_out.objects), *map(str, options.left_out.services)}
+    left_out.update(f"journey {name}" for name in options.left_out.journeys)
     for key in options.objectives:
         servers = _named_by(key, all_servers)
         measured = [str(server) for server in servers]
@@ -204,6 +209,7 @@ def _objectives(context: Verification) -> Iterator[Asked]:
         else:
             misses_the_workloads = bool(options.workloads) and behind_services.isdisjoint(options.workloads)
         needs_http_load = bool(measured) and not servers
+        is_outside_the_part = bool(measured) and left_out.issuperset(measured)
         why, fix = _why_not_measured(key, measured)
         yield Asked(
             kind=EntryKind.OBJECTIVE,
@@ -212,7 +218,7 @@ def _objectives(context: Verification) -> Iterator[Asked]:
             why=why,
             fix=fix,
             measured=tuple(map(objective_handle, measured)),
-            is_left_out=needs_http_load and (sends_no_load or misses_the_workloads),
+            is_left_out=is_outside_the_part or (needs_http_load and (sends_no_load or misses_the_workloads)),
         )
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
 
@@ -129,23 +129,34 @@ class Verification:
 
     @property
     def inventory(self) -> Inventory:
-        """What the live steps deploy: the first unit's objects, with those that sim supplies."""
+        """What the live steps deploy: the first unit's objects, with those that sim supplies, less what is left out."""
         return self.supplies.inventory or self.units[0].inventory
 
     @property
     def supplies(self) -> Supplies:
-        """Nothing without a live step, or in the user's cluster. Raises BadInput at the first call."""
+        """Nothing without a live step. Raises BadInput at the first call."""
         unit = self.units[0]
-        if not has_live_step(self.steps) or not self.options.capabilities.controls_nodes:
+        if not has_live_step(self.steps):
             return Supplies()
         for supplied_unit, supplies in self.state.supplies:
             if supplied_unit is unit:
                 return supplies
-        from sim.verify.supplied.supplies import supplies_for  # noqa: PLC0415 - slow to load
-
-        supplies = supplies_for(unit, self.options.supply)
+        supplies = self._supplies_for(unit)
         self.state.supplies.append((unit, supplies))
         return supplies
+
+    def _supplies_for(self, unit: Unit) -> Supplies:
+        """Nothing in the user's cluster. A part's are among the whole's, so a stack that grows keeps its servers."""
+        supplies, left_out = Supplies(), self.options.left_out
+        if self.options.capabilities.controls_nodes:
+            from sim.verify.supplied.supplies import supplies_for  # noqa: PLC0415 - slow to load
+
+            supplies = supplies_for(unit, self.options.supply)
+        if not left_out.objects:
+            return supplies
+        absent = set(map(str, left_out.objects))
+        rows = tuple(row for row in supplies.rows if row.subject not in absent)
+        return replace(supplies, inventory=left_out.removed_from(supplies.inventory or unit.inventory), rows=rows)
 
     @property
     def manifests(self) -> ManifestSet:

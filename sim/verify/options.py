@@ -17,6 +17,7 @@ from sim.support.settings.supply_settings import SupplySettings
 from sim.support.shard_choice import ShardChoice
 from sim.verify.events.operations import CRON_JOBS
 from sim.verify.images import ImageOptions
+from sim.verify.left_out import LeftOut
 
 if TYPE_CHECKING:
     from sim.cluster.ephemeral.site import DeploySite
@@ -50,6 +51,9 @@ class LiveOptions:
     """The name of sim's own cluster, if it is a stack's."""
     purpose: str = ""
     """Tells a cluster that was kept for these manifests from others."""
+
+    left_out: LeftOut = field(default_factory=LeftOut)
+    """What the part that the user has named does not need. ``urls`` and ``journeys`` are without it already."""
 
     images: Mapping[str, str] = field(default_factory=dict)
     """The image to run, by workload or by the image that it replaces."""

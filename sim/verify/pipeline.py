@@ -273,12 +273,12 @@ def _notes_on_acceptances(
     if not saved.acceptances:
         return ()
     options = context.options
-    has_all_drills = not (options.drills or options.shard or options.workloads)
+    has_all_drills = not (options.drills or options.shard or options.workloads or options.left_out.objects)
     ran_everything = len(context.steps) == len(Step) and not outcome.interrupted and has_all_drills
     runs = saved.joined(outcome.runs, evidence)
     cause_of = cause_keys(replace(saved.heading, steps=tuple(settled(runs))))
     results = []
-    if not options.workloads:  # with --workload, an entry may be for a workload that was left out
+    if not (options.workloads or options.left_out.objects):  # an entry may be for a workload that was left out
         final_runs, _ = saved.decided(runs, evidence)
         unknown = [result for result in all_results(final_runs) if result.status is Status.UNKNOWN]
         results = [*all_results(runs), *unknown]

@@ -29,6 +29,7 @@ def describe_shard(context: Verification, shard: ShardChoice) -> Shards:
         "version of sim": __version__,
         "manifests": {str(known): known.kind == "Secret" or _stable_part(body) for known, body in objects.items()},
         "steps and drills": (context.steps, sorted(options.drills), sorted(options.workloads), options.complete),
+        "part": options.left_out.objects,
         "journeys and URLs": (
             [journey.name for journey in options.journeys],
             [url.partition("?")[0] for url in options.urls],

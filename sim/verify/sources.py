@@ -27,7 +27,7 @@ class Sources:
     """The paths of the manifests, and how they are read.
 
     Reports name files relative to ``base``. ``units``: the chosen ones. ``settings`` are those of ``--set``.
-    ``project_file`` has the deployment that is ``named``.
+    ``project_file`` has the deployment that is ``named``. ``only``: the workloads that the command line names.
     """
 
     paths: tuple[Path, ...] = ()
@@ -40,6 +40,12 @@ class Sources:
     pull: bool = False
     named: Named = field(default_factory=Named)
     project_file: Path | None = None
+    only: tuple[str, ...] = ()
+
+    @property
+    def part(self) -> tuple[str, ...]:
+        """The workloads that are started with what they need; empty for all."""
+        return self.only or self.named.only
 
     @property
     def arguments(self) -> tuple[str, ...]:
@@ -99,6 +105,7 @@ class Sources:
             releases=deployment.releases,
             namespace=deployment.namespace,
             variables=deployment.variables,
+            only=deployment.only,
         )
         return replace(
             self, paths=deployment.paths, named=named, project_file=project.file and Path(os.path.relpath(project.file))
@@ -144,6 +151,8 @@ class Sources:
             words += ["--namespace", self.namespace]
         for unit in self.units:
             words += ["--unit", unit]
+        if self.only:
+            words += ["--part", ",".join(self.only)]
         return f"sim verify {shlex.join(words)}"
 
     def read(self) -> list[Unit]:

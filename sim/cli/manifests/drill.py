@@ -90,7 +90,7 @@ def run_drill(stack_id: str, name: str, workloads: Sequence[str], *, seed: int |
     folder = new_run_directory(reports, datetime.now(UTC))
     absolute = folder.resolve()
     with chdir(sources.base):
-        project = project_of(sources.folder)
+        project, left_out = project_of(sources.folder), stack.deployment.left_out
         options = LiveOptions(
             seed=secrets.randbelow(2**31) if seed is None else seed,
             stack=stack_id,
@@ -100,8 +100,9 @@ def run_drill(stack_id: str, name: str, workloads: Sequence[str], *, seed: int |
             drills=(drill.option,),
             workloads=frozenset(stack.workload_called(workload).id for workload in workloads),
             supply=project.supply,
-            urls=project.urls,
-            journeys=project.journeys,
+            left_out=left_out,
+            urls=left_out.remaining_urls(project.urls),
+            journeys=left_out.remaining_journeys(project.journeys),
         )
         report = _verify_live(stack, sources, drill, options, absolute)
     write.write_report(report, folder)

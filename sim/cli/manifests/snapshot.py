@@ -92,7 +92,7 @@ def _start_for(saved: SavedStack, name: str, ports: Sequence[str]) -> None:
         sources = Sources((Path(shutil.copy(manifests, state.folder(name))),))
     if saved.sources and all(path.exists() for path in saved.sources.files):
         sources = _with_own_values(replace(saved.sources, base=Path.cwd()), sources)
-    save_deployment(name, replace(load_deployment(name), sources=sources, built=images))
+    save_deployment(name, replace(load_deployment(name), sources=sources, built=images, left_out=saved.left_out))
 
 
 def _with_own_values(saved: Sources, of_snapshot: Sources) -> Sources:

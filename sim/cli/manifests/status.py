@@ -49,6 +49,7 @@ def print_workloads(stack: ManifestStack, *, as_json: bool) -> int:
             "namespace": stack.plan.namespace,
             "created_at": stack.saved.created_at,
             "servers": plain(rows),
+            "left_out": stack.deployment.left_out.names,
             "routes": plain(hosts),
             "failures": failures,
             "next": {"kubeconfig": str(stack.running.cluster.kubeconfig)},
@@ -57,7 +58,12 @@ def print_workloads(stack: ManifestStack, *, as_json: bool) -> int:
         if warning:
             click.echo(wrapped(warning, "warning: ", "  "), err=True)
     else:
-        lines = [f"stack {stack.id}: {condition}", *_table(rows), *_routes(hosts)]
+        lines = [
+            f"stack {stack.id}: {condition}",
+            *_table(rows),
+            *_left_out(stack.deployment.left_out.names),
+            *_routes(hosts),
+        ]
         for subject, why in failures.items():
             what = "was not applied" if subject in stack.deployment.unapplied else "did not start"
             lines += ["", f"{subject} {what}:", *map(wrapped, why.splitlines())]
@@ -85,6 +91,10 @@ def _table(rows: Sequence[ServerRow]) -> Iterator[str]:
         yield "◐ the same software, in sim's own build"
     if Fidelity.STAND_IN in fidelities:
         yield "○ a stand-in. For your image, add --build, --pull or --image"
+
+
+def _left_out(names: Sequence[str]) -> list[str]:
+    return [wrapped(", ".join(names), "Left out: ", "  ")] if names else []
 
 
 def _routes(hosts: Sequence[PublicHost]) -> Iterator[str]:

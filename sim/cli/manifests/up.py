@@ -34,7 +34,7 @@ from sim.engine.network.taken_ports import require_free
 from sim.errors import BadInput
 from sim.report.printable import one_line
 from sim.stacks.saved import cluster_state, state
-from sim.support.settings.project import find_project
+from sim.support.settings.project import Project, find_project
 from sim.support.wording import Say
 from sim.support.wrapping import wrapped
 from sim.verify.sources import Sources
@@ -63,7 +63,8 @@ def start_manifests(
 def plan_for(manifests: Mapping[str, Any], *, as_json: bool) -> Plan:
     """With ``as_json``, nothing is asked."""
     defaults = verify_manifests.make_context("verify", ["--steps=3", "--keep", "--no-topology"]).params
-    return make_plan(with_project_defaults(VerifyOptions(**{**defaults, **manifests, "as_json": as_json})))
+    options = with_project_defaults(VerifyOptions(**{**defaults, **manifests, "as_json": as_json}))
+    return make_plan(options, usual_stack=_stack_for)
 
 
 def start_plan(  # noqa: PLR0917 - a watch has them all at hand
@@ -87,17 +88,18 @@ def start_plan(  # noqa: PLR0917 - a watch has them all at hand
         nullcontext(progress) if progress else showing_progress() as show,
         started_stack(plan.sources, plan.units, live, show, consent, required_names=typed_names) as started,
     ):
-        cluster_state.mark_developed(name, _folder_of(plan))
+        cluster_state.mark_developed(name, _folder_of(project))
     printed_notes = set() if printed_notes is None else printed_notes
-    for note in (note for note in started.notes if note not in printed_notes):
+    notes = [*plan.notes, *started.notes]
+    for note in (note for note in notes if note not in printed_notes):
         print_note(note)
-    printed_notes.update(started.notes)
+    printed_notes.update(notes)
     started.stack.publish_addresses(_wanted_ports(started.stack, requested, are_typed=bool(ports)), print_note)
     return started.stack
 
 
-def _folder_of(plan: Plan) -> Path:
-    return plan.live.project.file.parent if plan.live.project.file else Path.cwd()
+def _folder_of(project: Project) -> Path:
+    return project.file.parent if project.file else Path.cwd()
 
 
 def print_note(note: str) -> None:
@@ -119,12 +121,13 @@ def resume_manifests(name: str) -> ManifestStack:
     return stack
 
 
-def deployment_of(stack_id: str) -> tuple[str, ...]:
-    """Returns the name of this project's deployment that the stack has, if it was started without further values."""
+def deployment_of(stack_id: str, *, has_new_part: bool) -> tuple[str, ...]:
+    """Returns the name of this project's deployment that the stack has, if it was started without further options."""
     sources = load_deployment(stack_id).sources if cluster_state.has_manifests(stack_id) else None
     if sources is None or sources.values or sources.settings or sources.namespace or not _is_of_this_project(sources):
         return ()
-    return sources.arguments
+    is_a_part = sources.only and load_deployment(stack_id).left_out.objects
+    return () if is_a_part and not has_new_part else sources.arguments
 
 
 def _is_of_this_project(sources: Sources) -> bool:
@@ -135,12 +138,14 @@ def _is_of_this_project(sources: Sources) -> bool:
 
 def stack_name(plan: Plan) -> str:
     """Returns the name of the stack which has these manifests, or else a free one after the project's folder."""
+    return _stack_for(plan.sources, plan.live.project)
 
+
+def _stack_for(sources: Sources, project: Project) -> str:
     def files(of: Sources) -> tuple[object, ...]:
         paths = [(of.base / path).resolve() for path in of.files]
         return paths, of.base if of.named.streams else None, of.units, of.release, of.namespace or of.named.namespace
 
-    sources = plan.sources
     for name in filter(cluster_state.developed_in, cluster_state.remembered()):
         earlier = load_deployment(name).sources
         if earlier and earlier.project_file and sources.project_file:  # a deployment's files may change
@@ -152,7 +157,7 @@ def stack_name(plan: Plan) -> str:
             is_same = earlier is not None and files(earlier) == files(sources)
         if is_same:
             return name
-    stem = _folder_of(plan).resolve().name
+    stem = _folder_of(project).resolve().name
     return free_name(f"{stem}-{sources.named.name}" if cluster_state.is_kept(stem) else stem)
 
 

@@ -25,7 +25,7 @@ from sim.stacks.saved import cluster_state, state
 from sim.support.settings.project import find_project, other_manifests
 
 _OF_MANIFESTS = ("paths", "values", "release", "namespace", "settings", "units", "pull", "build")
-_OF_DOCUMENTED = ("on", "topology_path", "environment", "limits", "policies", "no_policies", "audit", "only", "also")
+_OF_DOCUMENTED = ("on", "topology_path", "environment", "limits", "policies", "no_policies", "audit", "also")
 _OPTIONAL_SERVERS = ", ".join(name for name, kind in KINDS.items() if kind.on_request)
 
 
@@ -33,8 +33,8 @@ _OPTIONAL_SERVERS = ", ".join(name for name, kind in KINDS.items() if kind.on_re
     cls=GroupedHelp,
     groups={
         "Your manifests": "--values --set --release --namespace --unit --build --pull --watch",
-        "The documented platform": "--topology --env --only --with --on --limits --policies --no-policies --audit",
-        "Any stack": "--image --server-versions --stack --port --keep-on-failure --yes --json",
+        "The documented platform": "--topology --env --with --on --limits --policies --no-policies --audit",
+        "Any stack": "--only --image --server-versions --stack --port --keep-on-failure --yes --json",
     },
     common="--build --watch --pull --image --values --set --namespace --only --stack --port",
 )
@@ -55,7 +55,10 @@ _OPTIONAL_SERVERS = ", ".join(name for name, kind in KINDS.items() if kind.on_re
     help="Audit mode: block nothing, and count what the policies would deny. See 'sim policy denied'.",
 )
 @click.option(
-    "--only", multiple=True, metavar="NAME,…", help="Start only these services or servers, and their dependencies."
+    "--only",
+    multiple=True,
+    metavar="NAME,…",
+    help="Start only these workloads, services or servers, and what they need.",
 )
 @click.option(
     "--with",
@@ -91,7 +94,7 @@ def up(context: click.Context, /, *, yes: bool, watch: bool, **arguments: Any) -
 
     if manifests["paths"]:
         _reject_options(_OF_DOCUMENTED, "is for the documented platform", "omit it, or omit PATH")
-        manifests["images"] = arguments["images"]
+        manifests |= {"images": arguments["images"], "part": arguments["only"], "stack": name}
         context.exit(_up_manifests(manifests, name, arguments["ports"], watch=watch, yes=yes, as_json=as_json))
 
     _reject_options(("watch", *_OF_MANIFESTS), "is for your own manifests", "sim up PATH")
@@ -144,7 +147,7 @@ def _default_deployment(stack_id: str) -> tuple[str, ...]:
     with loading():
         from sim.cli.manifests.up import deployment_of
 
-    return deployment_of(stack_id)
+    return deployment_of(stack_id, has_new_part=bool(_given_options(["only"])))
 
 
 def _stack_stopped_with_its_data() -> str:

@@ -16,7 +16,10 @@ _DEPLOYING = (
     *("storage_class", "disposable", "probe_image", "probe_user", "topology_path"),
 )
 """The parameters that decide what runs, and where."""
-_PRINTABLE = {"paths", "values", "release", "namespace", "units", "steps", "skip", "drills", "no_topology", "server"}
+_PRINTABLE = {
+    *("paths", "values", "release", "namespace", "units", "part"),
+    *("steps", "skip", "drills", "no_topology", "server"),
+}
 """The parameters that the terminal repeats. Another may hold a secret."""
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 import click
@@ -18,17 +18,20 @@ from sim.report.printable import one_line
 from sim.support.settings.image_build import Build
 from sim.support.settings.project import Project
 from sim.verify.images import ImageOptions, can_be_pulled, images_of, needs_no_consent, paired_builds
+from sim.verify.options import LiveOptions
 
 _LISTED = 12
 
 
 def image_options(
-    options: VerifyOptions, folder: Path, inventory: Inventory, project: Project, chosen: Mapping[str, str]
+    options: VerifyOptions, folder: Path, whole: Inventory, project: Project, live: LiveOptions
 ) -> ImageOptions:
     """What may be pulled and what is built. Raises BadInput if ``--build`` has nothing to build."""
     if options.pull is False:
         os.environ[offline.VARIABLE] = "1"
-    buildable = _buildable(options, folder, inventory, project)
+    inventory, chosen = live.left_out.removed_from(whole), live.images
+    used = {container.image for workload in inventory.workloads for container in workload.containers}
+    buildable = {image: build for image, build in _buildable(options, folder, whole, project).items() if image in used}
     builds = buildable if options.build else {}
     pull = options.pull
     if pull is None:

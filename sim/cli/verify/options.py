@@ -25,6 +25,7 @@ class VerifyOptions:
     namespace: str
     settings: tuple[str, ...] = field(repr=False)
     units: tuple[str, ...]
+    part: tuple[str, ...] = ()
 
     # Their images
     pull: bool | None
@@ -128,6 +129,9 @@ _OPTIONS = (
     ),
     click.option(
         "--workload", "workloads", multiple=True, metavar="NAMES", help="Step 5 drills only these: web,shop/db."
+    ),
+    click.option(
+        "--part", multiple=True, metavar="NAMES", help="Steps 3 to 6 start only these workloads and what they need."
     ),
     click.option(
         "--complete",

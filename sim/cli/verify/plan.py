@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import os
 import secrets
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from sim.acceptance import Acceptance, acceptances_of
-from sim.cli.options import named_images
+from sim.cli.options import named_images, split_names
 from sim.cli.terminal.spinner import say, spinner
 from sim.cli.verify.baseline import earlier_report
 from sim.cli.verify.command_lines import command_for_another_cluster, deploying_command
@@ -47,11 +47,9 @@ class Plan:
     command: RepeatCommand
     kind_advice: str
     """How to run the live steps with kind, if sim's nodes cannot run on this machine; else empty."""
-
-    @property
-    def inventory(self) -> Inventory:
-        """The inventory of the unit which the live steps are about."""
-        return self.units[0].inventory
+    inventory: Inventory
+    """That of the unit which the live steps are about, without what they leave out."""
+    notes: Sequence[str] = ()
 
 
 def with_project_defaults(options: VerifyOptions) -> VerifyOptions:
@@ -62,8 +60,11 @@ def with_project_defaults(options: VerifyOptions) -> VerifyOptions:
     return options
 
 
-def make_plan(options: VerifyOptions) -> Plan:
-    """Checks the options, reads the manifests, and asks which images may be pulled. Raises BadInput."""
+def make_plan(options: VerifyOptions, usual_stack: Callable[[Sources, Project], str] | None = None) -> Plan:
+    """Checks the options, reads the manifests, and asks which images may be pulled. Raises BadInput.
+
+    ``usual_stack`` names the stack that gets the manifests if the options name none.
+    """
     # First all that needs no manifests, so that a mistake in the options shows at once.
     steps = chosen_steps(options)
     refuse_contradictions(options, steps)
@@ -85,8 +86,11 @@ def make_plan(options: VerifyOptions) -> Plan:
         steps = tuple(step for step in steps if step is not Step.DOCUMENTED)
     say_units(units, steps)
 
-    inventory = units[0].inventory
-    live = _with_workloads_and_images(live, options, steps, inventory)
+    if sources.part and usual_stack and not live.stack:
+        live = replace(live, stack=usual_stack(sources, project))
+    live, notes = _with_part(live, sources, units[0], steps)
+    inventory = live.left_out.removed_from(units[0].inventory)
+    live = _with_workloads_and_images(live, options, steps, inventory, units[0].inventory)
     live = replace(live, purpose=f"{sources.base}: {sources.command()}")
     command = deploying_command(sources, options)
     kind_advice = ""
@@ -95,7 +99,8 @@ def make_plan(options: VerifyOptions) -> Plan:
 
         kind_advice = kind_commands(command_for_another_cluster(sources))
         if not kind_advice:
-            live = replace(live, obtaining=image_options(options, sources.folder, inventory, project, live.images))
+            obtaining = image_options(options, sources.folder, units[0].inventory, project, live)
+            live = replace(live, obtaining=obtaining)
     return Plan(
         sources=sources,
         units=units,
@@ -106,19 +111,36 @@ def make_plan(options: VerifyOptions) -> Plan:
         since=since,
         command=command,
         kind_advice=kind_advice,
+        inventory=inventory,
+        notes=notes,
     )
 
 
+def _with_part(live: LiveOptions, sources: Sources, unit: Unit, steps: Sequence[Step]) -> tuple[LiveOptions, list[str]]:
+    """Leaves out what the named part does not need, and returns notes on that. Raises BadInput."""
+    if not (sources.part if has_live_step(steps) else sources.only):
+        return live, []
+    from sim.verify.part import with_part, workloads_called  # noqa: PLC0415 - slow to load
+
+    if not has_live_step(steps):  # steps 1 and 2 are about all, but a misspelt name is still a mistake
+        workloads_called(sources.part, unit.inventory)
+        return live, []
+    live, notes = with_part(live, unit, sources.part)
+    if NO_DRILLS in live.drills and not live.journeys:
+        raise BadInput("--drills none tries the journeys, and none enters this part.", next_step="another --part")
+    return live, notes
+
+
 def _with_workloads_and_images(
-    live: LiveOptions, options: VerifyOptions, steps: Sequence[Step], inventory: Inventory
+    live: LiveOptions, options: VerifyOptions, steps: Sequence[Step], inventory: Inventory, whole: Inventory
 ) -> LiveOptions:
-    """Resolves the names of ``--workload`` and ``--image`` in the manifests. Raises BadInput."""
+    """Resolves the names of ``--workload`` in the part, and those of ``--image`` in the whole. Raises BadInput."""
     if live.runs_only_cron_jobs and not inventory.scheduled:
         raise BadInput("These manifests have no CronJob to run.", next_step="omit --drills cronjobs")
     workloads = chosen_workloads(options, steps, inventory)
-    images = with_repositories(inventory, live.images)
+    images = with_repositories(whole, live.images)
     if has_live_step(steps):
-        for note in notes_on_unmatched(inventory, images):
+        for note in notes_on_unmatched(whole, images):
             say(note)  # the report has it too, but comes only after minutes
     return replace(live, workloads=workloads, images=images)
 
@@ -137,6 +159,7 @@ def plan_without_settings(sources: Sources, acceptances: tuple[Acceptance, ...] 
         since=None,
         command=RepeatCommand(),
         kind_advice="",
+        inventory=units[0].inventory,
     )
 
 
@@ -159,10 +182,18 @@ def _sources(options: VerifyOptions) -> Sources:
         units=options.units,
         settings=options.settings,
         pull=bool(options.pull),
+        only=_part_names(options),
     ).with_arguments(options.paths, find_project())
     if options.fix and sources.named.streams:
         raise BadInput("--fix edits files, and a pipe has none.", next_step="name the files: sim docs deployments")
     return sources
+
+
+def _part_names(options: VerifyOptions) -> tuple[str, ...]:
+    names = split_names(*options.part)
+    if options.part and not names:  # an empty value must not select all
+        raise BadInput("The part to start has no name.", next_step="comma-separated workloads, such as web,worker")
+    return names
 
 
 def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Project) -> LiveOptions:

@@ -19,7 +19,6 @@ from sim.cli.verify.options import VerifyOptions
 from sim.cli.verify.output import kept_cluster_text, print_report, reporting_news, showing_progress
 from sim.cli.verify.plan import Plan, make_plan, with_project_defaults
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN
-from sim.manifests.discover.inventory import Inventory
 from sim.report.folders import new_run_directory, point_latest
 from sim.result import has_live_step
 from sim.verdict import Status
@@ -163,7 +162,7 @@ def verification_of(options: VerifyOptions, plan: Plan, folder: Path, progress: 
         environment=compared.environment,
         documented=compared.documented,
         hooks=_hooks(options, plan, progress),
-        state=RunState(notes=list(_notes_on(plan.live, plan.inventory)), stopwatch=stopwatch),
+        state=RunState(notes=list(_notes_on(plan)), stopwatch=stopwatch),
     )
 
 
@@ -177,8 +176,14 @@ def _hooks(options: VerifyOptions, plan: Plan, progress: Progress) -> Hooks:
     return keeping_hooks(hooks, plan.sources, consent=lambda _risks: None, options=plan.live)
 
 
-def _notes_on(live: LiveOptions, inventory: Inventory) -> Iterator[str]:
+def _notes_on(plan: Plan) -> Iterator[str]:
     """Says where the live steps run, and what they leave out."""
+    live, left_out = plan.live, plan.live.left_out
+    if left_out.names:
+        yield f"steps 3 to 6 left out what {', '.join(plan.sources.part)} can do without: {', '.join(left_out.names)}"
+    if requests := [*(f"journey {name}" for name in left_out.journeys), *left_out.urls]:
+        yield f"left out with their workloads: {', '.join(requests)}"
+    yield from plan.notes
     if live.shared:
         yield f"on {live.shared.consent}"
     if live.deploy:
@@ -186,7 +191,7 @@ def _notes_on(live: LiveOptions, inventory: Inventory) -> Iterator[str]:
     for image, build in live.obtaining.builds.items():
         if build.target:
             yield f"--build takes {image} from the target {build.target} of {build.dockerfile}"
-    yield from notes_on_unmatched(inventory, live.images)
+    yield from notes_on_unmatched(plan.units[0].inventory, live.images)
     if NO_DRILLS in live.drills:
         yield "step 5 only tried the journeys: no fault was injected"
     elif live.drills:

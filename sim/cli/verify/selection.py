@@ -41,7 +41,10 @@ def _named_steps(values: Sequence[str]) -> set[Step]:
     for name in names:
         if name not in _STEPS_BY_NAME:
             steps = ", ".join(f"{step.number} or {step}" for step in Step)
-            raise BadInput(f"There is no step {name!r}{suggest(name, _STEPS_BY_NAME)}.", next_step=steps)
+            raise BadInput(
+                f"There is no step {name!r}{suggest(name, _STEPS_BY_NAME)}.",
+                next_step=f"{steps}; for workloads, --part",
+            )
     return {_STEPS_BY_NAME[name] for name in names}
 
 

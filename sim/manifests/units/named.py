@@ -19,6 +19,7 @@ class Named:
     namespace: str = ""
     variables: Mapping[str, str] = field(default_factory=dict, repr=False)
     streams: Mapping[str, str] = field(default_factory=dict, repr=False)
+    only: tuple[str, ...] = ()
 
 
 def by_cluster(parts: Sequence[Part]) -> Mapping[str, list[Part]]:

@@ -92,6 +92,10 @@ class NamedDeployment(Confidential, frozen=True, kw_only=True):
             parse=_variables,
         ),
     ] = {}
+    only: Annotated[
+        tuple[str, ...],
+        Key(Texts, '["web"]', "Start only these workloads and what they need, like `sim up --only`. Default: all."),
+    ] = ()
     target: Annotated[
         TargetSettings | None,
         Key(

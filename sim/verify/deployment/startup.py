@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from sim.cluster.capabilities import Activity
 from sim.cluster.drilled import Provided
@@ -146,10 +146,12 @@ class Startup:
             self._read_secrets()
         platform.started_s = max(self._ready_s.values(), default=0.0)
         needs = likely_dependencies(platform.inventory)
+        left_out_hosts = tuple(service.name for service in self.context.options.left_out.services)
         for workload in self._accepted(platform.workloads):
             applied_s = manifests.applied_s.get(workload.id)
             ready_s = self._ready_s.get(workload.id)
             start = start_of(platform, workload, causes.get(workload.id), applied_s=applied_s, ready_s=ready_s)
+            start = replace(start, left_out_hosts=left_out_hosts)
             platform.recorder.record(with_surroundings(start, platform, workload, needs))
         platform.provided = {
             workload_id: images

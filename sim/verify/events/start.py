@@ -140,6 +140,8 @@ class Start(Awaited):
     """Of an application: the HTTP paths that its probes ask, also by a command."""
     needs: tuple[str, ...] = ()
     """The workloads that it may call, and the Jobs that may set its servers up."""
+    left_out_hosts: tuple[str, ...] = ()
+    """The names of the Services that have no pods, because only a part of the deployment was started."""
 
 
 @dataclass(frozen=True, kw_only=True)

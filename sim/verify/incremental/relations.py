@@ -142,13 +142,14 @@ class Relations:
     def neighbours(self, workload: ObjectId) -> set[ObjectId]:
         """The workloads that decide whether its pods start: by affinity, by a quota, or as a Job that it waits for."""
         return (
-            self._workloads_in_affinity_of(workload)
+            self.workloads_in_affinity_of(workload)
             | self._workloads_under_same_quota(workload)
-            | self._jobs_named_by(workload)
+            | self.jobs_named_by(workload)
         )
 
-    def _workloads_in_affinity_of(self, workload: ObjectId) -> set[ObjectId]:
-        words = set(strings_in(self.workloads[workload].spec.get("affinity")))
+    def workloads_in_affinity_of(self, workload: ObjectId, *kind: str) -> set[ObjectId]:
+        """``kind`` narrows it to one, such as ``podAffinity``."""
+        words = set(strings_in(at(self.workloads[workload].spec, "affinity", *kind)))
         return {neighbour.id for neighbour in self.workloads.values() if _may_be_selected(neighbour, words)}
 
     def _workloads_under_same_quota(self, workload: ObjectId) -> set[ObjectId]:
@@ -156,7 +157,7 @@ class Relations:
             return set()
         return {neighbour for neighbour in self.workloads if neighbour.created_in == workload.created_in}
 
-    def _jobs_named_by(self, workload: ObjectId) -> set[ObjectId]:
+    def jobs_named_by(self, workload: ObjectId) -> set[ObjectId]:
         words = set(re.findall(r"[a-z0-9.-]+", " ".join(strings_in(self.workloads[workload].spec))))
         return {job for job in self.workloads if job.kind == "Job" and job.name in words}
 
@@ -186,11 +187,11 @@ class Relations:
 
     def _services_without_pods(self, workload: Workload) -> list[ObjectId]:
         """The Services without pods that the workload names, such as an ExternalName. No server changes with them."""
-        words = set(re.findall(r"[a-z0-9-]+", " ".join(_configuration_texts(workload))))
+        words = set(re.findall(r"[a-z0-9-]+", " ".join(configuration_texts(workload))))
         return [service.id for service in self.inventory.services if not service.workloads and service.id.name in words]
 
 
-def _configuration_texts(workload: Workload) -> Iterator[str]:
+def configuration_texts(workload: Workload) -> Iterator[str]:
     """The command lines, environment variables and mounted files of the workload's containers."""
     for container in workload.containers:
         yield container.command_line

@@ -194,6 +194,7 @@ def _settings(context: Verification) -> dict[str, object]:
         "its topology": (context.topology_text, context.environment),
         "--drills": set(options.drills),
         "--workload": options.workloads,
+        "its part": repr(options.left_out),
         "--complete": options.complete,
         "its URLs": (options.url, options.urls),
         "its journeys": repr(options.journeys),
@@ -204,7 +205,7 @@ def _settings(context: Verification) -> dict[str, object]:
     }
     # The seed chooses nothing that a result depends on. Images are compared by their ids, and supplies as objects.
     blank = LiveOptions()
-    of_drills = ("drills", "workloads", "complete", "urls", "journeys")
+    of_drills = ("drills", "workloads", "left_out", "complete", "urls", "journeys")
     named_above = (*of_drills, "url", "locustfile", "workers", "objectives", "load", "obtaining")
     harmless = ("seed", "keep", "purpose", "images", "supply", "shared", "deploy", "reuse", "shortens_delays", "jobs")
     others = replace(options, **{name: getattr(blank, name) for name in (*named_above, *harmless)})

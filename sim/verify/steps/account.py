@@ -35,7 +35,7 @@ def working_journeys(context: Verification) -> Iterator[Journeys]:
     platform, options = context.once(deployed), context.options
     is_for_drills = Step.SURVIVES in context.steps and options.drills != (ops.UPGRADE,)
     recorder = platform.recorder.of(ops.SURVIVES if is_for_drills else ops.FAST)
-    wanted = options.journeys if is_for_drills else options.project.journeys
+    wanted = options.journeys if is_for_drills else options.left_out.remaining_journeys(options.project.journeys)
     with tried_journeys(platform, recorder, wanted, options.consent) as journeys:
         yield journeys
 

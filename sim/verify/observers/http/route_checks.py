@@ -138,6 +138,8 @@ class _Checks:
 
     def obstacle(self, trial: _Trial) -> _Obstacle | None:
         """Says why the route cannot be tried; None if it can."""
+        if trial.route.service.id in self.options.left_out.services:
+            return _Obstacle("its workload is not in the part that was started", NotChecked.LEFT_OUT)
         platform, selected = self.platform, trial.route.service.workloads
         workloads = [workload for workload in selected if platform.view.ready_pods(workload)]
         if not workloads or any(workload.id not in platform.provided for workload in workloads):
