@@ -188,7 +188,8 @@ def _watched(plan: Plan) -> WatchedFiles:
     sources, project, inventory = plan.sources, plan.live.project, plan.inventory
     for sync in (sync for sync in project.sync if not sync.path.exists()):
         raise BadInput(f"{project.file}: the path {sync.path} of sync does not exist.", next_step="correct it")
-    paired = paired_syncs(inventory, sources.folder, project.sync)
+    paired = paired_syncs(plan.units[0].inventory, sources.folder, project.sync)
+    paired = [each for each in paired if each[1].id in inventory.objects]  # of a part, only its own workloads
     return WatchedFiles(
         unit=plan.units[0],
         named=[*sources.files, *sources.values, *filter(None, [project.file]), *compose_files_near(sources.folder)],
