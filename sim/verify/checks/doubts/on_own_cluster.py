@@ -234,6 +234,10 @@ class _Case:
             if self._has_a_stand_in(host.targets):
                 yield Doubt(f"{host.variable} points to a stand-in", FOR_A_STAND_IN)
         words_in_log = set(re.findall(r"[a-z0-9-]+", failure.log.lower()))
+        mentioned = words_in_log.intersection(self.start.left_out_hosts)
+        if self.start.left_out_hosts and (mentioned or failure.says(NETWORK_ERROR)):
+            why = f"it may need {listed(mentioned or self.start.left_out_hosts)}, which the part has left out"
+            yield Doubt(why, "Name that workload too.")
         for service in self.subjects.inventory.services:
             if service.id.name in words_in_log and self._has_a_stand_in(service.workloads):
                 yield Doubt(f"its log mentions {service.id.name}, which is served by a stand-in", FOR_A_STAND_IN)
