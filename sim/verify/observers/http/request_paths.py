@@ -92,7 +92,7 @@ def routes_of(inventory: Inventory, programs: Collection[Workload], options: Liv
     """
     program_ids = {program.id for program in programs}
     targets = _url_targets(inventory, options)
-    rules = ingress_routes(inventory)
+    rules = [route for route in ingress_routes(inventory) if not route.rule.has_conditions]
     routes: list[ServicePath] = []
     for service in inventory.services:
         if service.selects_one_pod or service.headless or not service.workloads:

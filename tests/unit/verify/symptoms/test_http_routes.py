@@ -7,7 +7,9 @@ import pytest
 from sim.errors import BadInput
 from sim.manifests.discover.connections.ingress_routes import https_hosts, ingress_routes
 from sim.verify.observers.http.http_load import target_of
+from sim.verify.observers.http.request_paths import routes_of
 from sim.verify.observers.journeys.entrances import Entrances
+from sim.verify.options import LiveOptions
 from tests.unit.samples.routes import GATEWAY_API, NGINX, http_route, ingress, to
 from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, made, service
 
@@ -59,6 +61,13 @@ def test_a_route_without_hostnames_has_those_of_its_listeners(section, hosts, se
     gateway = made("Gateway", "public", GATEWAY_API, spec={"listeners": listeners})
     inventory = _inventory(gateway, http_route("", to("web"), parent={"name": "public", "sectionName": section}))
     assert ([route.host for route in ingress_routes(inventory)], https_hosts(inventory)) == (hosts, secured)
+
+
+@pytest.mark.parametrize(("method", "paths"), [("GET", ["/", "/api"]), ("POST", ["/"])])
+def test_the_drills_request_a_path_only_if_a_get_would_reach_it(method, paths):
+    inventory = _inventory(http_route(_HOST, to("api", _API | {"method": method})))
+    routes = routes_of(inventory, inventory.workloads, LiveOptions())
+    assert [route.path for route in routes if route.service.id.name == "api"] == paths
 
 
 def test_a_route_of_a_mesh_is_not_public():
