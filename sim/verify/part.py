@@ -222,7 +222,7 @@ class Needs:
     @cached_property
     def _serving(self) -> set[ObjectId]:
         """The workloads with a Service that is not only for monitoring."""
-        serving = set()
+        serving: set[ObjectId] = set()
         for service in self._inventory.services:
             if not all(_FOR_MONITORING.search(port.name) for port in service.ports):
                 serving.update(workload.id for workload in service.workloads)
