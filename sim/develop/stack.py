@@ -15,14 +15,15 @@ from sim.cluster.inspection.readiness import has_condition
 from sim.cluster.lifecycle import open_cluster
 from sim.cluster.pods.view import PodView
 from sim.cluster.resources import Object, name_of, namespace_of
-from sim.develop.addresses import Addresses, Ports, publish_addresses, read_addresses
+from sim.develop.addresses import Addresses, Ports, publish_addresses, read_addresses, read_public_hosts
 from sim.develop.control import WorkloadControl
 from sim.develop.data import ServerData
+from sim.develop.routes import PublicHost
 from sim.develop.saved import load_deployment, save_deployment
 from sim.develop.variables import LocalVariables
 from sim.develop.workloads import JOB, Workloads, no_such_container
 from sim.engine.connection import connect
-from sim.errors import NeedsDocumentedPlatform, Unreachable
+from sim.errors import BadInput, NeedsDocumentedPlatform, Unreachable
 from sim.manifests.discover.model import Workload
 from sim.servers.data_parts import Part, RecordedContents
 from sim.servers.endpoint import Endpoint, Probe
@@ -111,6 +112,9 @@ class ManifestStack(LiveStack):
 
     def workload_called(self, name: str) -> Workload:
         """Raises BadInput."""
+        if name in self.deployment.left_out.names:
+            what = f"Stack {self.id} has only a part of its deployment, without {name}."
+            raise BadInput(what, next_step=f"add --only {name} to sim up")
         return self.workloads.by_name[server_called(name, self._whole_plan).app]
 
     def engine_for(self, server: str, container: str) -> WorkloadControl:
@@ -167,6 +171,10 @@ class ManifestStack(LiveStack):
             warn(failure)
         self.addresses = read_addresses(self.running.api, self.workloads)
         return self.addresses
+
+    def public_hosts(self) -> list[PublicHost]:
+        """Those of its Ingresses and HTTPRoutes, which get their addresses with the workloads."""
+        return read_public_hosts(self.running.api, self.workloads) if self.addresses else []
 
     def variables(self) -> LocalVariables:
         return LocalVariables(self.workloads, self.addresses)

@@ -150,11 +150,12 @@ class Startup:
         platform.started_s = max(self._ready_s.values(), default=0.0)
         needs = likely_dependencies(platform.inventory)
         missing = record_missing(platform) if causes else []
+        left_out_hosts = tuple(service.name for service in self.context.options.left_out.services)
         for workload in self._accepted(platform.workloads):
             applied_s = manifests.applied_s.get(workload.id)
             ready_s = self._ready_s.get(workload.id)
             start = start_of(platform, workload, causes.get(workload.id), applied_s=applied_s, ready_s=ready_s)
-            start = replace(start, missed_hosts=hosts_missed_by(start.target, missing))
+            start = replace(start, missed_hosts=hosts_missed_by(start.target, missing), left_out_hosts=left_out_hosts)
             platform.recorder.record(with_surroundings(start, platform, workload, needs))
         platform.provided = {
             workload_id: images

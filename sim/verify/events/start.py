@@ -169,6 +169,8 @@ class Start(Awaited):
     """The pods of the deployment request more than sim's machine had for them."""
     emptied_mounts: Mapping[str, str] = field(default_factory=dict)
     """The paths at which it has an empty directory in place of an inline volume, each with the missing driver."""
+    left_out_hosts: tuple[str, ...] = ()
+    """The names of the Services that have no pods, because only a part of the deployment was started."""
 
 
 @dataclass(frozen=True, kw_only=True)

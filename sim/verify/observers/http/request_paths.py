@@ -68,7 +68,7 @@ def unusable_urls(inventory: Inventory, options: LiveOptions) -> Iterator[tuple[
 
 
 def declared_routes(inventory: Inventory, options: LiveOptions) -> list[tuple[ServicePath, IngressRoute | None]]:
-    """Lists the project's URLs, and then the Ingresses' routes, each with its rule. None in the user's cluster."""
+    """Lists the project's URLs, and then the public routes, each with its rule. None in the user's cluster."""
     if not options.capabilities.may_change_workloads:
         return []
     declared: list[tuple[ServicePath, IngressRoute | None]] = []
@@ -92,7 +92,7 @@ def routes_of(inventory: Inventory, programs: Collection[Workload], options: Liv
     """
     program_ids = {program.id for program in programs}
     targets = _url_targets(inventory, options)
-    rules = ingress_routes(inventory)
+    rules = [route for route in ingress_routes(inventory) if not route.rule.has_conditions]
     routes: list[ServicePath] = []
     for service in inventory.services:
         if service.selects_one_pod or service.headless or not service.workloads:

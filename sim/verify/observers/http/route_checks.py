@@ -138,6 +138,8 @@ class _Checks:
 
     def obstacle(self, trial: _Trial) -> _Obstacle | None:
         """Says why the route cannot be tried; None if it can."""
+        if trial.route.service.id in self.options.left_out.services:
+            return _Obstacle("its workload is not in the part that was started", NotChecked.LEFT_OUT)
         platform, selected = self.platform, trial.route.service.workloads
         workloads = [workload for workload in selected if platform.view.ready_pods(workload)]
         if not workloads or any(workload.id not in platform.provided for workload in workloads):
@@ -254,8 +256,8 @@ class _Checks:
             source=trial.source,
             name=rule.written if rule else names[trial.source] + route.path,
             service=str(route.service.id),
-            ingress=str(rule.ingress) if rule else "",
-            field=rule.field if rule else (),
+            ingress=str(rule.rule.source) if rule else "",
+            field=rule.rule.written_at if rule else (),
             is_prefix=bool(rule and rule.is_prefix),
             has_path_below=rule is not None
             and any(_forwards(rule, path) for path in self._known_paths(route, of_port)),
