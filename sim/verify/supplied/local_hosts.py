@@ -115,7 +115,9 @@ class LocalHosts:
             if texts.get(role):
                 self._write(value, texts[role])
         text = _moved(text_of(connection.source), connection.address.host, server.host, server.port)
-        self._write(connection.source, _with_account(text, server, texts[ConnectionPart.DATABASE]))
+        if not connection.store.conventions:  # the keys of S3 and Kafka are in no URL
+            text = _with_account(text, server, texts[ConnectionPart.DATABASE])
+        self._write(connection.source, text)
 
     def _lead_to_its_service(  # noqa: PLR0917 - where the address is written, and where it is to lead
         self,

@@ -87,6 +87,19 @@ def test_a_server_of_the_manifests_takes_the_place_of_composes(tmp_path):
     assert titles(supplies) == ["Secret shop/web-env"]
 
 
+def test_an_object_store_of_the_manifests_gives_its_keys_beside_the_url(tmp_path):
+    variables = {"S3_ENDPOINT": "http://minio:9000", "AWS_ACCESS_KEY_ID": "dev", "AWS_SECRET_ACCESS_KEY": "dev-secret"}
+    compose(tmp_path, variables, minio={"image": "minio/minio"})
+    account = env(MINIO_ROOT_USER="shop", MINIO_ROOT_PASSWORD="in-the-manifests")
+    server = served("files", 9000, 9000, image="minio/minio", args=["server", "/data"], env=account)
+    found = variables_of(supplied(tmp_path, whole(), *server, settings=FROM_COMPOSE))
+    assert [found[name] for name in variables] == [
+        "http://files.shop.svc.cluster.local:9000",
+        "shop",
+        "in-the-manifests",
+    ]
+
+
 def test_without_one_the_compose_service_runs_itself(tmp_path):
     variables = {"SEARCH_URL": "http://search_node:9200/items", "DB_HOST": "db"}
     others = {"search_node": {"image": "example/search:2"}, "db": {"image": "mariadb:11"}, "idle": {"image": "busybox"}}
