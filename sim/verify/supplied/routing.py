@@ -6,8 +6,10 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from sim.cluster.probing import own_pods
 from sim.cluster.resources import Object
+from sim.manifests.discover.connections.dependencies import is_program
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
+from sim.manifests.discover.model import Workload
 from sim.manifests.discover.supplied import SUPPLIED_NAMESPACE
 from sim.manifests.read.values import entries, texts
 from sim.manifests.workloads import WORKLOADS
@@ -20,17 +22,9 @@ from sim.verify.supplied.server_objects import SuppliedServer
 def route_to(
     servers: Sequence[SuppliedServer], described: Sequence[DescribedServer], inventory: Inventory, edits: Edits
 ) -> None:
-    hosts_of: list[tuple[SuppliedServer | DescribedServer, Sequence[str]]] = [
-        *((server, server.outside.hosts) for server in servers),
-        *((server, server.hosts) for server in described),
-    ]
-    aliases = _aliases((server.address, hosts) for server, hosts in hosts_of)
-    # A Compose service may tell its clients to go on under its own name, as Kafka does. That must hide no Service.
-    own_names = {service.id.name for service in inventory.services}
-    aliases += _aliases(
-        (each.address, sorted({*each.compose_names} - own_names - {*each.hosts})) for each in described if each.hosts
-    )
     for workload in inventory.workloads:
+        aliases = _aliases((server.address, server.outside.hosts) for server in servers)
+        aliases += _aliases(_described_hosts_for(workload, described, inventory))
         if aliases and workload.id.kind in WORKLOADS and workload.spec:
             pod = edits.at(workload.id, *workload.path)
             pod["hostAliases"] = [*entries(pod.get("hostAliases")), *aliases]
@@ -43,12 +37,26 @@ def route_to(
         # Until it is Ready, its Service leads nowhere.
         itself = _aliases([("127.0.0.1", server.compose_names)])
         edits.at(server.id, "spec", "template", "spec")["hostAliases"] = [*itself, *peers]
-    by_host = {host: server for server, hosts in hosts_of for host in hosts}
+    by_host = {host: server.name for server in servers for host in server.outside.hosts}
+    by_host |= {host: server.name for server in described for host in server.hosts}
     for service in inventory.services:
         # The cluster's DNS follows an ExternalName by itself, and knows no hostAliases.
         if target := by_host.get(service.external_name.lower().removesuffix(".")):
-            edits.at(service.id, "spec")["externalName"] = f"{target.name}.{SUPPLIED_NAMESPACE}.svc.cluster.local"
+            edits.at(service.id, "spec")["externalName"] = f"{target}.{SUPPLIED_NAMESPACE}.svc.cluster.local"
     edits.add(*_egress_policies(inventory))
+
+
+def _described_hosts_for(
+    workload: Workload, described: Sequence[DescribedServer], inventory: Inventory
+) -> Iterator[tuple[str, Sequence[str]]]:
+    """A database that names none of them gets none, so a further entry does not restart it.
+
+    A Compose service may tell its clients to go on under its own name, as Kafka does. That must hide no Service.
+    """
+    for server in described:
+        if server.hosts and (workload.id in server.clients or is_program(workload, inventory)):
+            hiding = {*server.hosts, *(service.id.name for service in inventory.services)}
+            yield server.address, [*server.hosts, *sorted(set(server.compose_names) - hiding)]
 
 
 def _aliases(hosts_by_address: Iterable[tuple[str, Sequence[str]]]) -> list[Object]:

@@ -26,7 +26,7 @@ from sim.verify.events.start import Guess
 from sim.verify.report.supplied import NODE_POOL, SERVER, SuppliedRow
 from sim.verify.supplied.addressing import Addressing
 from sim.verify.supplied.connections import ConnectionFinder, OutsideConnection
-from sim.verify.supplied.described.finding import address_variables, described_servers, host_outside
+from sim.verify.supplied.described.finding import address_variables, described_servers, give_addresses, host_outside
 from sim.verify.supplied.described.model import DescribedServer
 from sim.verify.supplied.described.objects import built_image, rendered
 from sim.verify.supplied.drafts import Drafts, SecretDraft
@@ -73,6 +73,7 @@ def supplies_for(unit: Unit, settings: SupplySettings) -> Supplies:
     settle_accounts(written, drafts)
     complete, described, outside = _find_servers(written, drafts, settings, compose)
     servers = named_servers(outside.servers)
+    give_addresses(described, taken=[server.address for server in servers])
 
     edits = Edits(written.objects, changed=dict(copies))
     supplied = _drafts_to_supply(drafts, has_servers=bool(servers))

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import ipaddress
 import re
-from collections.abc import Iterator, Mapping, Sequence
+import zlib
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from sim.cluster.cluster import SERVICE_SUBNET
@@ -28,8 +29,8 @@ from sim.verify.supplied.names import ConnectionPart, read_name
 from sim.verify.supplied.outside import is_unusable
 from sim.verify.supplied.teams_compose import TeamsCompose, counterpart_of, store_of
 
-_LAST_ADDRESS = 255
-"""They count down from here, and those of the known kinds up."""
+_ADDRESS_NUMBERS = range(32, 256)
+"""Kubernetes gives the lowest 256 addresses of the Services' subnet only to those that ask for them."""
 _MAX_SERVERS = 24
 _MAX_NAME_LENGTH = 34
 """A StatefulSet's name may have 52 characters."""
@@ -193,4 +194,14 @@ def _give_names(servers: Sequence[DescribedServer]) -> None:
             word = f"own-{word}"
         server.name = f"supplied-{word}" if f"supplied-{word}" not in taken else f"supplied-{word}-{index}"
         taken.add(server.name)
-        server.address = str(ipaddress.ip_network(SERVICE_SUBNET)[_LAST_ADDRESS - index])
+
+
+def give_addresses(servers: Sequence[DescribedServer], taken: Collection[str]) -> None:
+    """An address follows from the name, so that a further entry changes no Service of a cluster that stays."""
+    free = [str(ipaddress.ip_network(SERVICE_SUBNET)[number]) for number in _ADDRESS_NUMBERS]
+    used = set(taken)
+    for server in servers:
+        # The servers of known kinds count up from the first address.
+        first = len(free) // 2 + zlib.crc32(server.name.encode()) % (len(free) // 2)
+        server.address = next(address for address in (*free[first:], *reversed(free)) if address not in used)
+        used.add(server.address)

@@ -9,6 +9,7 @@ import yaml
 
 from sim.errors import BadInput
 from sim.manifests.discover.connections.dependencies import is_program, likely_dependencies
+from tests.unit.samples.verifications.verify_live_sample import deployment
 from tests.unit.verify.supplied.samples import object_of, supplied, titles, variables_of, web
 
 LOGIN = '[supply.servers."login.example.com"]\ncompose = "keycloak"\n'
@@ -144,3 +145,12 @@ def test_a_folder_is_built(tmp_path):
     image = pod_of(supplies, "supplied-erp-example-com")["containers"][0]["image"]
     assert supplies.builds[image].folder == tmp_path / "mock"
     assert ports_of(supplies, "supplied-erp-example-com") == {9000: 9000}
+
+
+def test_a_further_entry_changes_no_other_server(tmp_path):
+    objects = web(), deployment("db", "postgres:17")
+    before = with_compose(tmp_path, *objects)
+    after = with_compose(tmp_path, *objects, settings=f'[supply.servers."api.example.com"]\nanswers = []\n{LOGIN}')
+    for kind, name in (("Service", "supplied-keycloak"), ("Deployment", "db")):
+        assert object_of(before, kind, name) == object_of(after, kind, name)
+    assert object_of(before, "Deployment", "web") != object_of(after, "Deployment", "web")
