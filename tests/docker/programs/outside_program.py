@@ -26,7 +26,7 @@ def _connect():
         database=url.path[1:] or os.environ["DB_NAME"],
         autocommit=True,
         connect_timeout=2,
-        read_timeout=2,
+        read_timeout=30,  # a timeout on a busy machine would end the connection that its defect is to keep
     )
 
 
