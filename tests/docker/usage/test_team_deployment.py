@@ -41,6 +41,12 @@ def _container(name, script, **fields):
     return {"name": name, "image": "busybox", "command": ["sh", "-c", script], "env": env(ROLE=name), **fields}
 
 
+def _deployment(name, *image, **fields):
+    body = deployment(name, *image, **fields)
+    body["spec"]["selector"] = {"matchLabels": {"app": name}}
+    return body
+
+
 def _write_manifests(*others):
     proxy = _container("proxy", "echo proxy starts; exec sleep 1d")
     proxy["resources"] = {"requests": {"memory": connect().info()["MemTotal"]}}
@@ -48,7 +54,7 @@ def _write_manifests(*others):
     app["envFrom"] = [{"secretRef": {"name": "synced"}}]
     tailer = _container("tailer", "while echo tailer ticks; do sleep 1; done", restartPolicy="Always")
     pod = {"initContainers": [_container("prepare", "echo prepare has run"), tailer], "containers": [proxy, app]}
-    web = deployment("web", pod={**pod, "volumes": [_VOLUME], "terminationGracePeriodSeconds": 1})
+    web = _deployment("web", pod={**pod, "volumes": [_VOLUME], "terminationGracePeriodSeconds": 1})
     web["spec"]["template"]["metadata"]["annotations"] = {"kubectl.kubernetes.io/default-container": "app"}
     synced = {"secretName": "synced", "type": "Opaque", "data": [{"objectName": "a", "key": "GREETING"}]}
     provider = made("SecretProviderClass", "a", "secrets-store.csi.x-k8s.io/v1", spec={"secretObjects": [synced]})
@@ -143,20 +149,20 @@ def test_the_watch_follows_the_env_file_into_a_synced_secret():
 
 
 def test_a_journey_is_read_by_its_uuid_and_a_missing_file_of_the_volume_is_unknown():
-    reader = _container("main", "cat /keys/token", volumeMounts=_MOUNTS)
-    _write_manifests(deployment("reader", pod={"containers": [reader], "volumes": [_VOLUME]}))
+    reader = _container("main", "cat /keys/token", volumeMounts=_MOUNTS, readinessProbe={"tcpSocket": {"port": 80}})
+    _write_manifests(_deployment("reader", pod={"containers": [reader], "volumes": [_VOLUME]}))
     words = ("--stack", os.environ["SIM_STACK"], "--steps", "3,5", "--drills", "none", "--yes", "--json")
     report = json.loads(_sim("verify", *words, code=3).stdout)
     (start,) = (each for each in report["results"] if each["rule"] == "does-not-start" and "reader" in each["subject"])
     assert (start["status"], "/keys was an empty directory" in start["message"]) == ("UNKNOWN", True)
-    assert [each["status"] for each in report["results"] if each["subject"] == "Journey event"] == ["PASS"]
+    assert [each["status"] for each in report["results"] if each["rule"] == "journey-fails"] == ["PASS"]
     events = _sim("shell", "web", "--", "sh", "-c", "grep -l occurred /tmp/www/*-*-4*").stdout.split()
     assert len(events) >= 4
 
 
 def test_a_deployment_that_cannot_fit_is_unknown_and_starts_no_cluster():
-    Path("large.yaml").write_text(yaml.safe_dump(deployment("web", "busybox", replicas=300)))
+    Path("large.yaml").write_text(yaml.safe_dump(_deployment("web", "busybox", replicas=300)))
     done = _sim("verify", "large.yaml", "--steps", "3", "--json", code=3)
     assert "has 300 pods" in done.stdout
     assert "has 300 pods" in _sim("up", "large.yaml", "--stack", f"large-{os.getpid()}", code=3).stderr
-    assert "large-" not in _sim("stacks").stdout
+    assert not connect().api.containers(all=True, filters={"label": f"sim.stack=large-{os.getpid()}"})
