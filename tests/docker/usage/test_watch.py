@@ -144,7 +144,7 @@ def _errors_are_shown_and_the_watch_goes_on(watch):
     write({"web.yaml": _WEB + service("web") + service("other", app="web")})
     watch.says("applied in")
     write({"app/Dockerfile": _DOCKERFILE + "RUN false"})
-    assert "failed after" in watch.says("returned a non-zero code")
+    assert "failed after" in watch.says("build failed at [6/6] RUN false")
     _serves("copied")
     write({"app/Dockerfile": _DOCKERFILE + "ENV BUILD=second"})
     watch.says("built and rolled out")
