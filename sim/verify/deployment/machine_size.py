@@ -37,7 +37,7 @@ _INITIAL_HEAP = re.compile(r"-Xms(\d{1,12})([kmg])\b", re.IGNORECASE)
 _TOUCHES_ITS_HEAP = re.compile(r"-XX:\+AlwaysPreTouch|\b(?:ES|OPENSEARCH)_JAVA_OPTS=")
 """Elasticsearch and OpenSearch have that option by default."""
 _NAMED_WORKLOADS = 3
-_START_A_PART = "start a part: sim up --only NAME,… or sim verify --part NAME,…; or lower the replicas in an overlay"
+_START_A_PART = "start a part with sim up --only NAME,…, or lower the replicas in an overlay"
 
 
 @dataclass(slots=True)

@@ -203,7 +203,7 @@ class _Case:
         """What it lacks: memory, and the drivers of inline volumes. The want of a secret shows in any way."""
         failure = self.failure
         if self.start.may_lack_memory and failure.reason == OOM_KILLED:
-            yield Doubt("the pods request more memory than this machine had", "Verify a part of it, with --part.")
+            yield Doubt("the pods request more memory than this machine had", "Verify a part of it, or fewer replicas.")
         for path, driver in self.start.emptied_mounts.items() if failure.is_of_the_program else ():
             may_miss_a_file = not self.is_own_mistake and ("secrets-store" in driver or failure.may_mean(NO_FILE))
             if may_miss_a_file or re.search(rf"{re.escape(path.rstrip('/'))}(?![\w.-])", failure.last_error):
