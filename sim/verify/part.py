@@ -39,9 +39,10 @@ _MADE_BY_OPERATORS = ("Service", "Secret", "ConfigMap")
 
 
 def with_part(options: LiveOptions, unit: Unit, names: Sequence[str]) -> tuple[LiveOptions, list[str]]:
-    """Returns the options for the part with these workloads, and notes for the user. Raises BadInput for a wrong name.
+    """Returns the options for the part with these workloads, and the names of those that only its stack adds.
 
     A stack only grows: to remove a workload from it would lose what that has outside its PVCs.
+    Raises BadInput for a wrong name.
     """
     named = workloads_called(names, unit.inventory)
     with _without_new_generated_values():
@@ -53,12 +54,9 @@ def with_part(options: LiveOptions, unit: Unit, names: Sequence[str]) -> tuple[L
     applied = _applied_to(options.stack)
     wanted = needs.part_with(named)
     part = needs.part_with(wanted | {member for member in needs.members if str(member) in applied})
-    notes = []
-    if staying := _names_among(part - wanted, inventory):
-        notes.append(f"the stack keeps {some(staying)}, which it has already. For a smaller one, name a new --stack")
     left_out = _left_out(needs.members - part, inventory, options.project)
     journeys, urls = left_out.remaining_journeys(options.journeys), left_out.remaining_urls(options.urls)
-    return replace(options, left_out=left_out, journeys=journeys, urls=urls), notes
+    return replace(options, left_out=left_out, journeys=journeys, urls=urls), _names_among(part - wanted, inventory)
 
 
 def workloads_called(names: Sequence[str], inventory: Inventory) -> set[ObjectId]:

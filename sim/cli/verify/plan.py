@@ -26,6 +26,7 @@ from sim.result import Step, has_live_step
 from sim.servers.stores import SUPPLIED_KINDS
 from sim.support.settings.project import Project, find_project
 from sim.support.shard_choice import ShardChoice
+from sim.support.wording import some
 from sim.verify.images import notes_on_unmatched, with_repositories
 from sim.verify.options import NO_DRILLS, LiveOptions
 from sim.verify.report.repeat_command import RepeatCommand
@@ -88,7 +89,11 @@ def make_plan(options: VerifyOptions, usual_stack: Callable[[Sources, Project], 
 
     if sources.part and usual_stack and not live.stack:
         live = replace(live, stack=usual_stack(sources, project))
-    live, notes = _with_part(live, sources, units[0], steps)
+    live, staying = _with_part(live, sources, units[0], steps)
+    notes = []
+    if staying:
+        sources = replace(sources, only=(*sources.part, *staying))  # or a Repeat command would lack them
+        notes.append(f"the stack keeps what it has already: {some(staying)}. For a smaller one, name a new --stack")
     inventory = live.left_out.removed_from(units[0].inventory)
     live = _with_workloads_and_images(live, options, steps, inventory, units[0].inventory)
     live = replace(live, purpose=f"{sources.base}: {sources.command()}")
@@ -117,7 +122,7 @@ def make_plan(options: VerifyOptions, usual_stack: Callable[[Sources, Project], 
 
 
 def _with_part(live: LiveOptions, sources: Sources, unit: Unit, steps: Sequence[Step]) -> tuple[LiveOptions, list[str]]:
-    """Leaves out what the named part does not need, and returns notes on that. Raises BadInput."""
+    """Leaves out what the named part does not need, and names what stays for the stack's sake. Raises BadInput."""
     if not (sources.part if has_live_step(steps) else sources.only):
         return live, []
     from sim.verify.part import with_part, workloads_called  # noqa: PLC0415 - slow to load
@@ -125,10 +130,10 @@ def _with_part(live: LiveOptions, sources: Sources, unit: Unit, steps: Sequence[
     if not has_live_step(steps):  # steps 1 and 2 are about all, but a misspelt name is still a mistake
         workloads_called(sources.part, unit.inventory)
         return live, []
-    live, notes = with_part(live, unit, sources.part)
+    live, staying = with_part(live, unit, sources.part)
     if NO_DRILLS in live.drills and not live.journeys:
         raise BadInput("--drills none tries the journeys, and none enters this part.", next_step="another --part")
-    return live, notes
+    return live, staying
 
 
 def _with_workloads_and_images(

@@ -188,7 +188,7 @@ class TestStack:
         _sim("up")
         assert (_running(), _urls(), _page(urls[_SITE], "pages")) == (["api", "cache", "pages"], urls, "pages")
         other = _sim("up", "--only", "blog", "--yes")
-        assert "the stack keeps api, cache, pages" in other.stderr
+        assert "keeps what it has already: api, cache, pages" in other.stderr
         assert (_running(), _urls()) == (["api", "blog", "cache", "pages"], urls)
         assert (_redis("get", "kept"), _page(f"{urls[_SITE]}/blog/", "blog")) == ("for good", "blog")
 

@@ -226,6 +226,7 @@ def test_a_stack_keeps_the_workloads_that_it_has(applied, left_out, monkeypatch)
     with verify_manifests.make_context("verify", []):
         plan = plan_for({"part": ("web",), "stack": "mine"}, as_json=True)
     assert (plan.live.left_out.names, bool(plan.notes)) == (left_out, not left_out)
+    assert plan.sources.command().endswith("--part web" if left_out else "--part web,blog")
     assert generated == GENERATED_VALUES
 
 
