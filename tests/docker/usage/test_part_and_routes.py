@@ -37,7 +37,9 @@ _TESTS = """
     import pytest, redis, requests
 
     @pytest.mark.sim("api")
-    def test_the_part_is_there(sim_service):
+    def test_the_part_is_there(sim_service, sim_platform):
+        with pytest.raises(Exception, match="only a part of its deployment, without blog"):
+            sim_platform.service("blog")
         assert requests.get(sim_service.url, timeout=5).text == "api"
         redis.from_url(sim_service.redis.url).set("kept", "by a test")
 """
@@ -206,3 +208,8 @@ def test_a_verification_of_a_part_requests_its_routes_and_blames_nothing_that_it
     assert left_out == {"Deployment default/pages", "Deployment default/blog"}
     about_the_rest = [each for each in results if each["subject"].endswith(("/pages", "/blog"))]
     assert {each["not_checked"] for each in about_the_rest} == {"left-out"}
+
+
+@pytest.mark.usefixtures("project")
+def test_pytest_starts_a_part_for_itself():
+    _run(sys.executable, "-m", "pytest", "-q", "test_api.py", "-o", "sim_manifests=site --only api")
