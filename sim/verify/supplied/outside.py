@@ -124,7 +124,7 @@ class Outside:
         if (service and not service.external_name) or host in host_aliases(workload):
             return ""
         name = service.external_name.lower().removesuffix(".") if service else host
-        if _is_unusable(name):
+        if is_unusable(name):
             return ""
         if self._settings_of(name, connection) or MADE_UP.search(name) or not self._may_be_a_service(name):
             return name
@@ -186,7 +186,7 @@ class Outside:
         for name, settings in self._settings.items():
             if name != name.lower() or "_" in name or any(settings is each for each in used):
                 continue
-            if any(name in server.hosts for server in self.servers) or _is_unusable(name):
+            if any(name in server.hosts for server in self.servers) or is_unusable(name):
                 continue
             guess = guess_kind(Clues(prefix=(), port=settings.port, host=name))
             if not settings.kind and guess is None:
@@ -201,7 +201,7 @@ class Outside:
         """Such as a bucket's own. One that a client names keeps its server."""
         for server in self.servers:
             for host in [host for needs in server.needs for host in needs.hosts]:
-                if not _is_unusable(host) and not any(host in other.hosts for other in self.servers):
+                if not is_unusable(host) and not any(host in other.hosts for other in self.servers):
                     server.hosts.append(host)
 
 
@@ -230,7 +230,7 @@ def is_address(host: str) -> bool:
     return bool(re.fullmatch(r"[\d.]+", host))
 
 
-def _is_unusable(host: str) -> bool:
+def is_unusable(host: str) -> bool:
     """Whether it is the pod's own, or a name or address that the API server would not let lead to a Service."""
     if not _HOST_NAME.fullmatch(host):
         return True

@@ -38,7 +38,10 @@ def kafka_settings():
 def producer():
     from confluent_kafka import Producer  # noqa: PLC0415
 
-    return Producer(kafka_settings() | {"acks": "all", "message.timeout.ms": 5000, "reconnect.backoff.max.ms": 500})
+    # A request cannot wait long. A Job can, and librdkafka alone takes 2 s for a new topic.
+    timeout_ms = 5000 if sys.argv[1] == "web" else 60000
+    writing = {"acks": "all", "message.timeout.ms": timeout_ms, "reconnect.backoff.max.ms": 500}
+    return Producer(kafka_settings() | writing)
 
 
 def consumer(group):

@@ -90,6 +90,7 @@ def test_clients_connect_as_their_variables_say_and_one_that_needs_iam_is_not_bl
 
 def _program(namespace: str, role: str, probes: Object, **variables: str) -> list[Object]:
     workload = deployment(role)
+    workload["spec"]["selector"] = {"matchLabels": {"app": role}}
     workload["spec"]["template"]["spec"]["containers"] = [_container(role, variables) | probes]
     objects = [workload, service(role, 8080)] if role == "web" else [workload]
     return [each | {"metadata": each["metadata"] | {"namespace": namespace}} for each in objects]
@@ -112,7 +113,8 @@ def test_they_are_drilled_through_the_applications_and_a_lost_mail_is_no_finding
     assert {(each["rule"], each["subject"]) for each in open_results} == {
         ("journey-loses-writes", "Deployment early/web"),
         ("liveness-cascades", "Deployment probing/web"),
+        ("single-point-of-failure", "Deployment queued/worker"),
     }
     routes = {each["aspect"]: "".join(each["evidence"]) for each in report["results"] if each["status"] == "PASS"}
-    assert "bucket healthy of supplied-object-store" in routes["journey healthy"]
+    assert routes["journey healthy"] == "POST /orders → web → bucket healthy of supplied-object-store"
     assert "topic orders.v1 (group billing) of supplied-kafka" in routes["journey queued"]
