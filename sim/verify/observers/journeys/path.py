@@ -13,6 +13,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.support.object_id import ObjectId
 from sim.support.settings.journeys import Journey, Request
 from sim.verify.observers.journeys.entrances import Entrance, Entrances, workload_for
+from sim.verify.supplied.sharing import keeps_apart
 
 _Needs = Mapping[ObjectId, Collection[ObjectId]]
 
@@ -93,13 +94,14 @@ def _workers_of(workloads: Collection[ObjectId], needs: _Needs, inventory: Inven
     """The programs that use one of these servers which can hold a queue, or that use any of them and serve nobody."""
     servers = [server for server in inventory.servers if server.workload.id in workloads]
     brokers = {server.workload.id for server in servers if server.store.is_broker or server.store.often_a_cache}
-    all_servers = {server.workload.id for server in servers}
+    on_path = [workload for workload in inventory.workloads if workload.id in workloads]
     serving = {workload.id for service in inventory.services for workload in service.workloads}
     workers = set()
     for program in inventory.workloads:
         if program.runs_to_completion or not program.replicas or not is_program(program, inventory):
             continue
-        sources = brokers if program.id in serving else all_servers
+        shared = {server.workload.id for server in servers if not keeps_apart(server, program, on_path)}
+        sources = brokers if program.id in serving else shared
         if not sources.isdisjoint(needs.get(program.id, ())):
             workers.add(program.id)
     return workers

@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 
 from sim.manifests.read.encrypted import generated_password
+from sim.support.settings.project import find_project
+from sim.verify.observers.journeys.path import path_of
 from sim.verify.supplied.authority import generated_texts
 from tests.unit.samples.verifications.verify_live_sample import deployment, env, made, service
 from tests.unit.verify.supplied.samples import object_of, supplied, variables_of, web
@@ -168,3 +170,15 @@ def test_the_settings_name_what_sim_does_not_find_or_takes_for_unused(tmp_path):
     assert "orders" in object_of(supplies, "Secret", "supplied-kafka")["stringData"]["first-start.sh"]
     assert "own key long-enough" in set_up(supplies, "object-store")
     assert "media.files.example.com" in str(object_of(supplies, "Deployment", "web"))
+
+
+@pytest.mark.parametrize(
+    ("variables", "is_worker"),
+    [({"S3_BUCKET": "orders"}, True), ({"S3_BUCKET": "reports"}, False), ({"SMTP_HOST": HOST}, False)],
+)
+def test_a_journey_reaches_a_worker_by_a_common_bucket_and_by_no_mail_server(tmp_path, variables, is_worker):
+    settings = '[[journeys]]\nname = "order"\nwrite = {url = "http://web.shop:8080/orders", json = {note = "{id}"}}'
+    objects = web(S3_BUCKET="orders", SMTP_HOST=HOST), service("web", 8080), web("worker", **variables)
+    supplies = supplied(tmp_path, *objects, settings=settings)
+    (journey,) = find_project(tmp_path).journeys
+    assert bool(path_of(journey, supplies.inventory).workers) is is_worker
