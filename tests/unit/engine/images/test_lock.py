@@ -32,7 +32,7 @@ def test_packaged_lock_has_the_same_images_as_the_topology() -> None:
     named = {name: entry.image for name, entry in lock.components.items() if entry.image}
     only_for_manifests = {"busybox": "busybox:latest", "object-store-client": "minio/mc:latest"}
     only_for_manifests |= {"mariadb": "mariadb:11.8", "postgresql": "postgres:17"}
-    only_for_manifests |= {"mongodb": "mongo:7.0"}
+    only_for_manifests |= {"mongodb": "mongo:7.0", "supplied-mailpit": "axllent/mailpit:v1.30.1"}
     only_for_manifests |= {"kafka": "apache/kafka:4.1.2", "cp-kafka": "confluentinc/cp-kafka:8.1.0"}
     assert named == {**component_images(topology), **only_for_manifests, "locust": LOCUST_IMAGE}
 
