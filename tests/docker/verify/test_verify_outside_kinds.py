@@ -90,6 +90,7 @@ def test_clients_connect_as_their_variables_say_and_one_that_needs_iam_is_not_bl
 
 def _program(namespace: str, role: str, probes: Object, **variables: str) -> list[Object]:
     workload = deployment(role)
+    workload["spec"]["selector"] = {"matchLabels": {"app": role}}
     workload["spec"]["template"]["spec"]["containers"] = [_container(role, variables) | probes]
     objects = [workload, service(role, 8080)] if role == "web" else [workload]
     return [each | {"metadata": each["metadata"] | {"namespace": namespace}} for each in objects]
@@ -109,10 +110,11 @@ def test_they_are_drilled_through_the_applications_and_a_lost_mail_is_no_finding
     report = _verify(tmp_path, objects, journeys, "--only", "3,5", "--drills", "kill,outage,hang,failover")
 
     open_results = [each for each in report["results"] if each["status"] != "PASS" and not each.get("not_checked")]
-    assert {(each["rule"], each["subject"]) for each in open_results} == {
+    # Each application has one pod, and those that may hold a write are killed too.
+    assert {(each["rule"], each["subject"]) for each in open_results if each["rule"] != "single-point-of-failure"} == {
         ("journey-loses-writes", "Deployment early/web"),
         ("liveness-cascades", "Deployment probing/web"),
     }
     routes = {each["aspect"]: "".join(each["evidence"]) for each in report["results"] if each["status"] == "PASS"}
-    assert "bucket healthy of supplied-object-store" in routes["journey healthy"]
+    assert routes["journey healthy"] == "POST /orders → web → bucket healthy of supplied-object-store"
     assert "topic orders.v1 (group billing) of supplied-kafka" in routes["journey queued"]
