@@ -114,16 +114,17 @@ def _headers(given: object, where: KeyPath) -> dict[str, str]:
 class AnswerSettings:
     """What a host outside answers to some requests. It may hold a token."""
 
-    method: Annotated[str, Key(_Method, '"POST"', "Default: any.")] = ""
+    method: Annotated[str, Key(_Method, '"POST"', "The request's method. Default: any.")] = ""
     path: Annotated[
         str, Key(_PathPattern, '"/v1/charges/*"', "With `*` for any text, and a query if that matters. Default: any.")
     ] = "*"
-    status: Annotated[int, Key(_Status, "201", "Default: 200.")] = 200
+    status: Annotated[int, Key(_Status, "201", "The answer's status. Default: 200.")] = 200
     json: Annotated[Any, Key(Any, "{paid = true}", "The body, as JSON.", parse=_any_value)] = None
     body: Annotated[str, Key(str, '"OK"', "The body, as text.", parse=_text)] = ""
     file: Annotated[Path | None, Key(Text, '"mocks/rates.xml"', "The body, from a file.", parse=project_path)] = None
     headers: Annotated[
-        Mapping[str, str], Key(dict[str, str], '{Location = "/v1/charges/1"}', "Further headers.", parse=_headers)
+        Mapping[str, str],
+        Key(dict[str, str], '{Location = "/v1/charges/1"}', "Further headers of the answer.", parse=_headers),
     ] = field(default_factory=dict)
 
 

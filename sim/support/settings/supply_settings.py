@@ -110,9 +110,9 @@ class ServerSettings:
     ] = ""
     build: Annotated[Path | None, Key(Text, '"mocks/erp"', "Or a folder with a Dockerfile.", parse=project_path)] = None
     command: Annotated[tuple[str, ...], Key(list[str], '["start-dev"]', "Replaces the image's `CMD`.")] = ()
-    env: Annotated[Mapping[str, str], Key(_Values, '{MODE = "test"}', "Its variables.", parse=quoted_values)] = field(
-        default_factory=dict, repr=False
-    )
+    env: Annotated[
+        Mapping[str, str], Key(_Values, '{MODE = "test"}', "Variables, beside those of Compose.", parse=quoted_values)
+    ] = field(default_factory=dict, repr=False)
     files: Annotated[
         Mapping[str, Path],
         Key(
