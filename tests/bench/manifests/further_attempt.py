@@ -14,7 +14,7 @@ from tests.bench.measuring import Figure, keep
 from tests.docker.kept import SIM
 from tests.docker.programs.client_manifests import READY, web, write_manifests
 
-_VERIFY = (*SIM, "verify", "all.yaml", "--steps", "3,5", "--drills", "none", "--keep", "--reuse")
+_VERIFY = (*SIM, "verify", "all.yaml", "--steps", "3", "--keep", "--reuse")
 _USES = {
     "PAY_URL": "https://api.pay.example.com/v1/ping",
     "PAY_URL_SAYS": "pong",
