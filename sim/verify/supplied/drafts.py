@@ -28,6 +28,9 @@ from sim.verify.supplied.made_up import made_up_value
 from sim.verify.supplied.synced_secrets import synced_keys
 
 HOLDERS = ("Secret", "ConfigMap")
+_TO_FILL_IN = re.compile(
+    r"|<.*>|x{3,}|\.\.\.|todo|.*(?:(?:change|replace)[_ -]?(?:me|this)|your[_ -]).*", re.IGNORECASE
+)
 _ENV_FROM = {"secretRef": "Secret", "configMapRef": "ConfigMap"}
 
 
@@ -55,6 +58,11 @@ class SecretDraft:
     @property
     def is_absent(self) -> bool:
         return not self.written and not self.is_external
+
+    @property
+    def unfilled(self) -> set[str]:
+        """The keys that an example has left for people to fill in. Production has other values there."""
+        return {key for key in self.local if _TO_FILL_IN.fullmatch(self.values[key].strip())}
 
     def make_up(self, key: str, value: str) -> None:
         if key not in self.values:
@@ -139,6 +147,10 @@ class Drafts:
         """The draft that has exactly this value. A text that is only composed of it has the same source."""
         draft = self.by_source(value)
         return draft if draft and draft.values.get(value.key) == value.text else None
+
+    def has_source(self, draft: SecretDraft) -> bool:
+        """Whether its variables come from an entry of ``supply.sources``, and not only from the env file for all."""
+        return bool(self._given.source_of(draft.id).variables)
 
     def by_source(self, value: Value) -> SecretDraft | None:
         return self._by_id.get(_key_of(value.source)) if value.source else None

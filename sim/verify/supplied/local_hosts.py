@@ -47,7 +47,7 @@ class LocalHosts:
             return
         inventory = self.addressing.with_drafts()
         for connection in list(ConnectionFinder(inventory, self._kinds_by_host(inventory)).connections()):
-            if self._is_local(connection.source) and self._is_a_local_name(connection.address, connection.workload):
+            if self._is_to_be_led(connection.source, connection.address, connection.workload):
                 self._lead_to_a_server(connection, inventory)
         inventory = self.addressing.with_drafts()
         for workload, container, variable, address in self._local_addresses(inventory):
@@ -59,8 +59,12 @@ class LocalHosts:
         draft = self._drafts.of(value)
         return draft is not None and value.key in draft.local
 
-    def _is_a_local_name(self, address: Address, workload: Workload) -> bool:
-        if address.host in self.described:
+    def _is_to_be_led(self, value: Value, address: Address, workload: Workload) -> bool:
+        draft = self._drafts.of(value)
+        if draft is None or value.key not in draft.local or address.host in self.described:
+            return False
+        # The env file for all may have been written for the cluster, with accounts that its servers have.
+        if not self._drafts.has_source(draft) and _resolves(address, workload, self.addressing.written):
             return False
         if address.host in _LOOPBACK:  # a sidecar may listen there
             return sum(not container.init for container in workload.containers) == 1
@@ -71,7 +75,7 @@ class LocalHosts:
             for container in workload.containers:
                 for variable, value in container.variables.items():
                     for address in addresses_of_variable(container, variable) if self._is_local(value) else ():
-                        if self._is_a_local_name(address, workload):
+                        if self._is_to_be_led(value, address, workload):
                             yield workload, container, variable, address
 
     def _service_at(self, address: Address, workload: Workload) -> PlatformPart | None:
@@ -98,7 +102,9 @@ class LocalHosts:
         find = self.addressing.server_in_cluster
         if server := find(connection, inventory) or find(without_host, inventory):
             self._give_account(connection, address_of(server))
-        elif not self._service_at(connection.address, connection.workload) and not _resolves(connection, inventory):
+        elif not self._service_at(connection.address, connection.workload) and not _resolves(
+            connection.address, connection.workload, inventory
+        ):
             supplied = f"{connection.store.name}.{MADE_UP_DOMAIN}"
             self._move(connection.source, host, supplied, connection.address.port or connection.store.port)
 
@@ -147,7 +153,7 @@ class LocalHosts:
             files = (file for container in workload.containers for file in container.files.values())
             for host in {host for file in filter(self._is_local, files) for host in host_names_in(text_of(file))}:
                 part = None if "." in host or host in self.described else self.compose.with_host(host)
-                if part and not part.build and not resolve(host, workload.namespace, by_name(inventory.services)):
+                if part and not part.build and not _resolves(Address(host), workload, inventory):
                     self.to_run[host] = ServerSettings(place=part.source, compose=part.name)
 
     def _move(self, value: Value, old_host: str, host: str, port: int) -> None:
@@ -160,8 +166,8 @@ class LocalHosts:
             draft.settle(value.key, text)
 
 
-def _resolves(connection: OutsideConnection, inventory: Inventory) -> bool:
-    return resolve(connection.address.host, connection.workload.namespace, by_name(inventory.services)) is not None
+def _resolves(address: Address, workload: Workload, inventory: Inventory) -> bool:
+    return resolve(address.host, workload.namespace, by_name(inventory.services)) is not None
 
 
 def _service_port_for(workload: Workload, own_port: int, inventory: Inventory) -> tuple[str, int] | None:

@@ -16,7 +16,7 @@ MAX_OBJECT_BYTES = 900 * 2**10
 """A Secret holds 1 MiB."""
 _MAX_ENV_FILE_BYTES = 2**19
 _EXAMPLE_WORDS = ("example", "sample", "template", "dist")
-_OF_A_PERSON_OR_PRODUCTION = re.compile(r"^\.env$|\.local$|prod|secret")
+_OF_A_PERSON_OR_PRODUCTION = re.compile(r"^\.env$|\.local$|(?<![a-z])(?:prod|production|secrets?)(?![a-z])")
 
 
 def read_file(file: Path, max_bytes: int, setting: str) -> bytes:

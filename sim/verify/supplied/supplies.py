@@ -238,7 +238,8 @@ def _guessed_values(workload: Workload, drafts: Sequence[SecretDraft], likely: L
     references = list(required_by(workload))
     for draft in drafts:
         own = [each for each in references if (each.kind, each.name) == (draft.id.kind, draft.id.name)]
-        keys = sorted(draft.made_up.intersection({each.key for each in own} - {""} or draft.made_up))
+        unknown = draft.made_up | draft.unfilled
+        keys = sorted(unknown.intersection({each.key for each in own} - {""} or unknown))
         if keys or draft.is_incomplete:
             readers = tuple(_readers_of(draft, workload))
             yield Guess(
@@ -252,11 +253,12 @@ def _guessed_values(workload: Workload, drafts: Sequence[SecretDraft], likely: L
 
 def _readers_of(draft: SecretDraft, workload: Workload) -> Iterator[str]:
     """Yields the variables that have its made-up values, and the paths at which it is mounted."""
+    unknown = draft.made_up | draft.unfilled
     volumes = [at(each, "name") for each in entries(workload.spec.get("volumes")) if draft.id.name in texts_in(each)]
     for container in workload.containers:
         yield from (mount.path for mount in container.mounts if mount.volume in volumes)
         for name, value in container.variables.items():
-            if value.source and value.source.name == draft.id.name and value.key in draft.made_up:
+            if value.source and value.source.name == draft.id.name and value.key in unknown:
                 yield name
 
 

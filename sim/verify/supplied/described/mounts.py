@@ -11,7 +11,7 @@ from pathlib import Path, PurePosixPath
 from sim.cluster.resources import Object
 from sim.errors import BadInput
 from sim.manifests.compose.part import ComposeMount, PlatformPart
-from sim.verify.supplied.project_files import MAX_OBJECT_BYTES, read_file
+from sim.verify.supplied.project_files import MAX_OBJECT_BYTES, may_have_real_values, read_file
 from sim.verify.supplied.teams_compose import store_of
 
 FILES_VOLUME = "files"
@@ -98,6 +98,9 @@ def _files_in(folder: Path, root: Path) -> Iterator[Path]:
 
 
 def _copy(file: Path, target: str, volumes: Volumes, part: PlatformPart) -> None:
+    """Leaves out a real ``.env``, which comes along when Compose mounts a folder of sources."""
+    if file.name.startswith(".env") and may_have_real_values(file):
+        return
     size = file.stat().st_size + sum(map(len, volumes.files.values()))
     if size > MAX_OBJECT_BYTES or len(volumes.files) >= _MAX_FILES:
         raise BadInput(

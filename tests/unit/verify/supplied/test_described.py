@@ -95,6 +95,7 @@ def test_a_host_that_only_an_image_knows_may_serve_every_application(tmp_path):
 def test_the_teams_files_are_copied_and_its_volumes_are_kept(tmp_path):
     (tmp_path / "realms/more").mkdir(parents=True)
     (tmp_path / "realms/more/a.json").write_text("{}")
+    (tmp_path / "realms/.env").write_text("TOKEN=real")
     (tmp_path / "realms/passwords").symlink_to("/etc/passwd")
     volumes = ["./realms:/import:ro", "data:/var/data", "./not-yet:/logs", "/etc/localtime:/etc/localtime:ro"]
     supplies = with_compose(tmp_path, keycloak=KEYCLOAK | {"volumes": volumes})

@@ -87,6 +87,23 @@ def test_a_server_of_the_manifests_takes_the_place_of_composes(tmp_path):
     assert titles(supplies) == ["Secret shop/web-env"]
 
 
+@pytest.mark.parametrize(
+    ("settings", "user"), [(FROM_FILE, "shop"), ('[supply]\nenv_file = ".env.example"\n', "reader")]
+)
+def test_the_env_file_for_all_keeps_its_account_on_a_server_that_it_names(tmp_path, settings, user):
+    (tmp_path / ".env.example").write_text("DB_HOST=db\nDB_PORT=5432\nDB_USER=reader\n")
+    server = served("db", 5432, 5432, image="postgres:16", env=env(POSTGRES_USER="shop", POSTGRES_PASSWORD="any"))
+    assert variables_of(supplied(tmp_path, whole(), *server, settings=settings))["DB_USER"] == user
+
+
+def test_what_an_example_leaves_to_fill_in_may_explain_a_failure(tmp_path):
+    (tmp_path / ".env.example").write_text("APP_KEY=\nTOKEN=<token>\nSALT=please-change-me\nMODE=local\n")
+    (guesses,) = supplied(tmp_path, whole(), settings=FROM_FILE).guesses.values()
+    assert [guess.keys for guess in guesses] == [("APP_KEY", "SALT", "TOKEN")]
+    filled = f'{FROM_FILE}[supply.values.web-env]\nAPP_KEY = ""\nTOKEN = "a"\nSALT = "b"\n'
+    assert not any(supplied(tmp_path, whole(), settings=filled).guesses.values())
+
+
 def test_an_object_store_of_the_manifests_gives_its_keys_beside_the_url(tmp_path):
     variables = {"S3_ENDPOINT": "http://minio:9000", "AWS_ACCESS_KEY_ID": "dev", "AWS_SECRET_ACCESS_KEY": "dev-secret"}
     compose(tmp_path, variables, minio={"image": "minio/minio"})
