@@ -93,8 +93,9 @@ def _throttled(stage: Stage) -> list[ContainerUse]:
 
 
 def _cpu_limit(stage: Stage, climb: Climbed) -> Bottleneck | None:
-    """A container that was as busy at half the rate is busy with something else."""
-    easy = [other for other in climb.stages if has_held(other) and other.rate_per_s < stage.rate_per_s / 2]
+    """A container that was as busy at half the lowest rate that has not held is busy with something else."""
+    too_much_per_s = min(other.rate_per_s for other in (stage, *climb.stages) if other is stage or not has_held(other))
+    easy = [other for other in climb.stages if has_held(other) and other.rate_per_s < too_much_per_s / 2]
     always = {(use.workload, use.container) for other in easy[:1] for use in _throttled(other)}
     suspects = [use for use in _throttled(stage) if (use.workload, use.container) not in always]
     return _at_its_cpu_limit(suspects, climb) if suspects else None

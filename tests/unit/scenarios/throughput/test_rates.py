@@ -237,3 +237,9 @@ def test_a_server_is_compared_with_the_one_that_stood_for_it(healthy: Verdict) -
 @pytest.mark.parametrize(("latencies_s", "rate_per_s"), [([], 25), ([0.01], 25), ([0.03, 0.05], 10), ([5.0], 0.5)])
 def test_a_slow_journey_gets_a_rate_that_it_can_carry(latencies_s: list[float], rate_per_s: float) -> None:
     assert rate_for(latencies_s) == rate_per_s
+
+
+def test_a_limit_is_named_also_for_an_objective_at_twice_the_rate_that_it_allows() -> None:
+    """The rate that holds takes all of that limit too, and shows no other work."""
+    verdict = judged(history_of(Server(cpu_s=0.0045, limit_cores=0.1), Objective(1000, 45)))
+    assert "db reached its CPU limit of 100m" in verdict.reason
