@@ -100,24 +100,29 @@ def mark_unused(cluster_id: str) -> None:
     (state.folder(cluster_id) / _IN_USE).unlink(missing_ok=True)
 
 
-def _kept(client: docker.DockerClient, purpose: str, progress: Progress, held: ExitStack) -> RunningCluster | None:
-    """The newest. One whose last run was killed may still have a fault, and is removed.
+def kept_for(purpose: str) -> str:
+    """The newest cluster that was kept for it; empty without one.
 
     One that ``sim up PATH`` has taken over since has a developer's data, and is left alone.
     """
     clusters = (name for name in cluster_state.remembered() if not cluster_state.developed_in(name))
     files = (state.folder(name) / _PURPOSE for name in clusters)
     own = [file for file in files if file.is_file() and file.read_text(encoding="utf-8") == purpose]
-    if not own:
+    return max(own, key=lambda file: file.stat().st_mtime).parent.name if own else ""
+
+
+def _kept(client: docker.DockerClient, purpose: str, progress: Progress, held: ExitStack) -> RunningCluster | None:
+    """One whose last run was killed may still have a fault, and is removed."""
+    name = kept_for(purpose)
+    if not name:
         return None
-    folder = max(own, key=lambda file: file.stat().st_mtime).parent
-    held.enter_context(state.ownership(folder.name))
-    if was_left_in_use(folder.name):
-        progress(f"removing the cluster {folder.name}, whose last run was killed")
-        sweep(client, folder.name)
+    held.enter_context(state.ownership(name))
+    if was_left_in_use(name):
+        progress(f"removing the cluster {name}, whose last run was killed")
+        sweep(client, name)
         return None
-    progress(f"using the kept cluster {folder.name}")
-    running = open_cluster(folder.name)
+    progress(f"using the kept cluster {name}")
+    running = open_cluster(name)
     resume_cluster(client, running, progress)
     return running
 

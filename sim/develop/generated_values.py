@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 import json
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import reduce
 from operator import getitem
@@ -12,15 +12,17 @@ from typing import Any
 
 from sim.cluster.resources import SECRETS, Object
 from sim.manifests.read.encrypted import generated_password
-from sim.manifests.read.objects import generated_keys
+from sim.manifests.read.objects import GENERATED, generated_keys
 from sim.manifests.read.random_parts import with_earlier_random_parts
+from sim.manifests.units.finding import Unit
 from sim.stacks.saved import state
 from sim.support.generated import GENERATED_VALUES
 from sim.support.object_id import ObjectId
-from sim.support.plain import walk
+from sim.support.plain import at, walk
 from sim.support.whole_files import replace_file
 from sim.verify.context import Verification
 from sim.verify.deployment.reuse import Earlier
+from sim.verify.sources import Sources
 
 GENERATED_FILE = "generated.json"
 _Path = tuple[str | int, ...]
@@ -30,6 +32,14 @@ def load_generated(stack_id: str) -> dict[str, str]:
     """Empty for a stack of release 0.6, and for one that has the Secrets of a snapshot."""
     file = state.folder(stack_id) / GENERATED_FILE
     return dict(json.loads(file.read_bytes())) if file.exists() else {}
+
+
+def with_kept_values(stack_id: str, sources: Sources, units: Sequence[Unit]) -> Sequence[Unit]:
+    """Takes over the stack's passwords and its authority, before sim makes up others. Returns the units with them."""
+    GENERATED_VALUES.update(load_generated(stack_id))
+    if any(at(body, "metadata", "annotations", GENERATED) for body in units[0].inventory.objects.values()):
+        return sources.read()  # its sealed Secrets have had another password
+    return units
 
 
 def settle_values(context: Verification, earlier: Earlier, read_again: Callable[[], Mapping[ObjectId, Object]]) -> None:

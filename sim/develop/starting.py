@@ -17,7 +17,7 @@ from sim.cluster.resources import PODS, Object, namespace_of, uid_of
 from sim.develop.ephemeral.data_files import files_at_risk, may_have_data
 from sim.develop.ephemeral.pod_files import PodFiles
 from sim.develop.ephemeral.start_files import record_start_files
-from sim.develop.generated_values import load_generated, settle_values
+from sim.develop.generated_values import settle_values, with_kept_values
 from sim.develop.opening import finish_restart
 from sim.develop.resuming import resume, settle_files
 from sim.develop.risks import Consent, pods_ended_by_change, risks_of_change
@@ -33,17 +33,14 @@ from sim.develop.workloads import Workloads
 from sim.engine.connection import connect
 from sim.errors import BadInput, SimError
 from sim.history import Outcome
-from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.supplied import BUILT_IMAGES
-from sim.manifests.read.objects import GENERATED
 from sim.manifests.units.finding import Unit
 from sim.report.redacted_results import redacted_results
 from sim.result import Step
 from sim.stacks.saved import active_faults, checkpoints, cluster_state, freshness
 from sim.stacks.saved.checkpoints import FIRST_START
-from sim.support.generated import GENERATED_VALUES
 from sim.support.log_excerpts import error_lines
 from sim.support.object_id import ObjectId
 from sim.support.redaction import GATE
@@ -90,9 +87,7 @@ def started_stack(
     refuse_unreadable(units[0], sources)
     if cluster_state.is_kept(options.stack):
         resume(options.stack, say)
-        GENERATED_VALUES.update(load_generated(options.stack))
-        if any(at(body, "metadata", "annotations", GENERATED) for body in units[0].inventory.objects.values()):
-            units = sources.read()  # its sealed Secrets have had another password
+        units = with_kept_values(options.stack, sources, units)
     hooks = keeping_hooks(Hooks(on_progress=say, is_for_developer=True), sources, consent, options)
     with tempfile.TemporaryDirectory(prefix="sim-") as folder:
         live = replace(with_last_builds(options), reuse=cluster_state.is_kept(options.stack))

@@ -82,6 +82,8 @@ def make_plan(options: VerifyOptions, usual_stack: Callable[[Sources, Project], 
             live = with_target(live, sources, project)
         units = sources.read()
         _refuse_unusable(sources, units[0], options.url)
+        if live.reuse:
+            units = list(_with_values_of_kept_cluster(live.stack, sources, units))
         compared = compared_with(options, units, steps)
     if compared.topology is None:
         steps = tuple(step for step in steps if step is not Step.DOCUMENTED)
@@ -96,7 +98,7 @@ def make_plan(options: VerifyOptions, usual_stack: Callable[[Sources, Project], 
         notes.append(f"the stack keeps what it has already: {some(staying)}. For a smaller one, name a new --stack")
     inventory = live.left_out.removed_from(units[0].inventory)
     live = _with_workloads_and_images(live, options, steps, inventory, units[0].inventory)
-    live = replace(live, purpose=f"{sources.base}: {sources.command()}")
+    live = replace(live, purpose=_purpose_of(sources))
     command = deploying_command(sources, options)
     kind_advice = ""
     if has_live_step(steps) and not options.is_for_users_cluster:
@@ -119,6 +121,19 @@ def make_plan(options: VerifyOptions, usual_stack: Callable[[Sources, Project], 
         inventory=inventory,
         notes=notes,
     )
+
+
+def _purpose_of(sources: Sources) -> str:
+    return f"{sources.base}: {sources.command()}"
+
+
+def _with_values_of_kept_cluster(stack: str, sources: Sources, units: Sequence[Unit]) -> Sequence[Unit]:
+    """Without them, sim could not tell an edit of a supplied Secret from its own new values, and would apply none."""
+    from sim.cluster.own_cluster import kept_for  # noqa: PLC0415 - slow to load
+    from sim.develop.generated_values import with_kept_values  # noqa: PLC0415 - slow to load
+
+    name = stack or kept_for(_purpose_of(sources))
+    return with_kept_values(name, sources, units) if name else units
 
 
 def _with_part(live: LiveOptions, sources: Sources, unit: Unit, steps: Sequence[Step]) -> tuple[LiveOptions, list[str]]:

@@ -20,7 +20,7 @@ def _get(url):
         return answer.read().decode()
 
 
-def _work():
+def _work(path):
     global _has_given_up  # noqa: PLW0603
     if _has_given_up:
         raise RuntimeError("the provider is switched off")
@@ -33,7 +33,7 @@ def _work():
         raise
     if url := os.environ.get("REDIS_URL"):
         with redis.Redis.from_url(url, socket_timeout=2) as client:
-            client.incr("visits")
+            client.incr(path)
 
 
 class _Handler(http.server.BaseHTTPRequestHandler):
@@ -44,7 +44,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
                 with open("/site/greeting") as greeting:  # noqa: PTH123
                     body = f"{greeting.read()} {self.headers.get('X-Forwarded-Proto', 'http')}".encode()
             elif self.path != "/healthz":
-                _work()
+                _work(self.path)
         except Exception as error:  # noqa: BLE001
             print(repr(error), flush=True)  # noqa: T201
             status = 503
@@ -52,6 +52,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
+
+    def do_POST(self):
+        self.do_GET()
 
     def log_message(self, *_):
         pass

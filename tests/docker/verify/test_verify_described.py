@@ -87,3 +87,25 @@ def test_described_servers_are_drilled_and_what_is_missing_is_listed(tmp_path: P
     assert tomllib.loads(draft) == {"supply": {"servers": {"licence.example.org": {"answers": []}}}}
     assert '{method = "GET", path = "/v1/accounts/*/balance", json = {}}' in draft
     assert "port = 7000" in draft
+
+
+def test_a_further_attempt_gets_a_new_host_and_each_edit_of_its_values(tmp_path: Path, monkeypatch) -> None:
+    """The cluster's pods trust the first run's authority, which has signed for the Redis."""
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    uses = {"PAY_URL": _PAYS["PAY_URL"], "REDIS_URL": "redis://cache.example.com"}
+    objects = web("web", "", READY | {"envFrom": [{"secretRef": {"name": "local"}}]}, uses=uses)
+    write_manifests(tmp_path, objects, "calling_program.py")
+
+    def attempt(expected: str, supply: str) -> str:
+        journey = '[[journeys]]\nname = "note"\nwrite = {method = "POST", url = "http://web:8080/notes/{id}"}\n'
+        (tmp_path / "sim.toml").write_text(f'{journey}[supply.values.local]\nPAY_URL_SAYS = "{expected}"\n{supply}')
+        command = [*SIM, "verify", "all.yaml", "--drills", "none", "--keep", "--reuse"]
+        return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False).stdout
+
+    try:
+        assert '[supply.servers."api.pay.example.com"]  # asked for by web' in attempt("one", "")
+        for word in ("two", "three"):
+            answers = f'[supply.servers."api.pay.example.com"]\nanswers = [{{body = "{word}"}}]\n'
+            assert "POST /notes/{id} answered 200" in attempt(word, answers)
+    finally:
+        subprocess.run([*SIM, "down", "--yes"], cwd=tmp_path, check=False)

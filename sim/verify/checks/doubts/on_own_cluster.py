@@ -238,7 +238,7 @@ class _Case:
         failure = self.failure
         for host in self.hosts:
             may_miss_it = failure.may_mean(NETWORK_ERROR) or host.host in failure.log
-            fix = f"If it is a server, add [supply.servers.{toml_key(host.variable)}] with its kind to sim.toml."
+            fix = "Say what stands for it under [supply.servers] in sim.toml: sim docs outside"
             if may_miss_it and host.variable in self.start.operators_hosts:
                 why = "refers to an object that an operator would create, and that operator is not installed here"
                 yield Doubt(f"{host.variable} {why}", fix)
