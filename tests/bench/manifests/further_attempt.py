@@ -14,13 +14,17 @@ from tests.bench.measuring import Figure, keep
 from tests.docker.kept import SIM
 from tests.docker.programs.client_manifests import READY, web, write_manifests
 
-_VERIFY = (*SIM, "verify", "all.yaml", "--steps", "3", "--keep", "--reuse")
+_VERIFY = (*SIM, "verify", "all.yaml", "--drills", "none", "--keep", "--reuse")
 _USES = {
     "PAY_URL": "https://api.pay.example.com/v1/ping",
     "PAY_URL_SAYS": "pong",
     "REDIS_URL": "redis://cache.example.com",
 }
-_EDITS = {"a host": "answers = []", "an answer": 'answers = [{path = "/v1/ping", body = "pong"}]'}
+_JOURNEY = '[[journeys]]\nname = "note"\nwrite = {method = "POST", url = "http://web:8080/notes/{id}"}\n'
+_EDITS = {
+    "a host": 'answers = [{path = "/v1/ping", body = "pong"}]',
+    "an answer": 'answers = [{path = "/v1/ping", body = "pong"}, {path = "/v1/rates", json = {}}]',
+}
 
 
 def measure(_client: docker.DockerClient, pairs: int, reports: Path) -> None:
@@ -38,7 +42,8 @@ def _attempts_s() -> dict[str, float]:
         environment = os.environ | {"XDG_STATE_HOME": str(folder / "state")}
         write_manifests(folder, web("web", "", READY, uses=_USES), "calling_program.py")
 
-        def attempt_s() -> float:
+        def attempt_s(supply: str = "") -> float:
+            (folder / "sim.toml").write_text(_JOURNEY + supply)
             began_s = time.monotonic()
             done = subprocess.run(_VERIFY, cwd=folder, env=environment, capture_output=True, text=True, check=False)
             assert "Report:" in done.stdout, done.stderr
@@ -47,9 +52,9 @@ def _attempts_s() -> dict[str, float]:
         try:
             times = {"first": attempt_s()}
             for edit, line in _EDITS.items():
-                (folder / "sim.toml").write_text(f'[supply.servers."api.pay.example.com"]\n{line}\n')
-                times[edit] = attempt_s()
-            assert not (folder / "reports/latest/supply.toml").exists()
+                times[edit] = attempt_s(f'[supply.servers."api.pay.example.com"]\n{line}\n')
+            assert not (folder / "reports/verify/latest/supply.toml").exists()
+            assert (folder / "reports/verify/latest/verify.json").exists()
         finally:
             subprocess.run([*SIM, "down", "--yes"], cwd=folder, env=environment, check=False)
     return times
