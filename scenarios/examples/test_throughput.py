@@ -9,7 +9,10 @@ import pytest
 USERS, RATE_PER_S, DURATION_S, IN_TIME_MS = 10, 20, 5, 500
 
 if "locust" in sys.modules:  # Only in Locust's process: in pytest's, gevent would patch the other drivers' sockets.
+    import gevent
     from locust import HttpUser, constant_throughput, task
+
+    gevent.get_hub().loop.update_now()  # or --run-time would count the seconds that the imports have taken
 
     class Shopper(HttpUser):
         wait_time = constant_throughput(RATE_PER_S / USERS)
