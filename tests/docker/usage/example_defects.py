@@ -39,6 +39,6 @@ def _defect(request: pytest.FixtureRequest, sim_platform) -> Iterator[None]:
                 login = {"host": db.host, "port": db.port, "user": db.user, "password": db.password}
                 with pymysql.connect(**login, database=db.database) as connection:
                     connection.cursor().execute("ALTER TABLE forms MODIFY message VARCHAR(200), ENGINE=MEMORY")
-            case "up":
-                sim_platform.faults.latency("products", delay_s=0.6)
+            case "up":  # a request takes several packets. It is to be late, and not to time out
+                sim_platform.faults.latency("products", delay_s=0.2)
         yield
