@@ -12,6 +12,7 @@ from pathlib import Path
 from dotenv import dotenv_values
 
 from sim.errors import BadInput
+from sim.manifests.compose.merging import Service, merged_service, with_paths_from
 from sim.manifests.compose.mounts import mounts_of, powers_of
 from sim.manifests.compose.part import HowItRuns, PlatformPart, Variable
 from sim.manifests.discover.recognition import recognize
@@ -37,7 +38,6 @@ _NOT_TAKEN = (
     "volumes",
     "configs",
     "secrets",
-    "extends",
     "network_mode",
     "user",
     "working_dir",
@@ -49,7 +49,7 @@ _NOT_TAKEN = (
     "tmpfs",
 )
 _MOST_VALUES = 200_000
-_CHANGE_HOW_IT_RUNS = ("extends", "volumes_from", "cap_add", "sysctls", "extra_hosts")
+_CHANGE_HOW_IT_RUNS = ("volumes_from", "cap_add", "sysctls", "extra_hosts")
 
 EnvFiles = Callable[[Path], Mapping[str, str | None] | None]
 """Returns the variables to take for an env file; None if it is not to be read."""
@@ -80,7 +80,7 @@ def read_compose(
 
     For a draft, a value that may be secret stays as it is written. With ``to_run_with``, all are as Compose has them.
     """
-    services: Plain = {}
+    found: dict[str, Service] = {}
     declared: Plain = {}
     sources: dict[str, str] = {}
     included: list[PlatformPart] = []
@@ -89,16 +89,16 @@ def read_compose(
         included += _included_parts(file, document, above, to_run_with)
         whole = mapping(_with_merge_keys(document.data))
         own = mapping(whole.get("services"))
-        services = merged(services, {name: _with_mappings(mapping(service)) for name, service in own.items()})
+        for name in own:
+            found[name] = merged_service(found.get(name, {}), _whole_service(name, file, own))
         declared = merged(declared, {key: whole[key] for key in ("configs", "secrets") if key in whole})
         sources = {name: f"{file.name}:{document.position(('services', name)).key.line}" for name in own} | sources
     reader = _Reader(files[0].absolute().parent, mapping(declared), to_run_with)
-    found = {name: mapping(service) for name, service in mapping(services).items()}
     inner = {part.name for part in included}
     found = {
         name: service for name, service in found.items() if name not in inner or {"image", "build"} & service.keys()
     }
-    for name in (name for name, service in found.items() if not {"image", "build", "extends"} & service.keys()):
+    for name in (name for name, service in found.items() if not {"image", "build"} & service.keys()):
         raise BadInput(
             f"{sources[name]}: {name} has neither an image nor a build.",
             next_step="if this file overrides another, name that one before it",
@@ -132,6 +132,30 @@ def _included_parts(
         yield from read_compose(files, (*above, file.resolve()), to_run_with=to_run_with)
 
 
+def _whole_service(name: str, file: Path, services: Mapping[str, Plain], above: tuple[str, ...] = ()) -> Service:
+    """One of the ``services`` of the file, with all that it ``extends``. Those ``above`` extend it."""
+    own = _with_mappings(mapping(services[name]))
+    extends = own.pop("extends", None)
+    if not extends:
+        return own
+    itself = f"{file.resolve()}#{name}"
+    if itself in above:
+        raise BadInput(f"{file}: {name} extends itself.", next_step="remove the cycle from 'extends'")
+    base_name = str(mapping(extends).get("service", extends))
+    base_file = file.parent / str(mapping(extends).get("file", file.name))
+    if base_file != file:
+        whole = _with_merge_keys(_document(base_file).data) if base_file.is_file() else {}
+        services = mapping(mapping(whole).get("services"))
+    if base_name not in services:
+        raise BadInput(
+            f"{file}: {name} extends {base_name} of {base_file}, which does not exist.", next_step="correct 'extends'"
+        )
+    base = _whole_service(base_name, base_file, services, (*above, itself))
+    if base_file.parent != file.parent:
+        base = with_paths_from(base_file.absolute().parent, base)
+    return merged_service(base, own)
+
+
 def _document(file: Path) -> MarkedDocument:
     text = topology_text(file)
     document = next(read_marked_documents(text, max_values=_MOST_VALUES, extended=True), MarkedDocument())
@@ -150,11 +174,13 @@ def _with_merge_keys(data: Plain) -> Plain:
     return own
 
 
-def _with_mappings(service: Mapping[str, Plain]) -> dict[str, Plain]:
-    """Lists that Compose merges by name, as mappings. A variable without a value takes it from ``.env``."""
+def _with_mappings(service: Mapping[str, Plain]) -> Service:
+    """Short forms that Compose merges by name, as mappings. A variable without a value takes it from ``.env``."""
     found = {**service, "environment": _pairs(service.get("environment"))}
     if isinstance(service.get("depends_on"), list):
         found["depends_on"] = {str(name): {} for name in entries(service["depends_on"])}
+    if build := service.get("build"):
+        found["build"] = {**(mapping(build) or {"context": build}), "args": _pairs(mapping(build).get("args"))}
     return found
 
 
@@ -177,7 +203,7 @@ class _Reader:
 
     def part(self, name: str, service: Mapping[str, Plain], source: str) -> PlatformPart:
         image = self._text(service.get("image"))
-        build = self._build(service.get("build"))
+        build = self._build(mapping(service.get("build")))
         variables = self._variables(service)
         command = self._words(service.get("entrypoint"))
         args = self._words(service.get("command"))
@@ -322,11 +348,10 @@ class _Reader:
         values = ((str(word), self._value(word)) for word in words)
         return tuple(written if value.private or value.text is None else value.text for written, value in values)
 
-    def _build(self, given: Plain) -> Build | None:
-        if not given:
+    def _build(self, build: Mapping[str, Plain]) -> Build | None:
+        if not build:
             return None
-        build = mapping(given) or {"context": given}
-        values = {name: self._value(value) for name, value in _pairs(build.get("args")).items()}
+        values = {name: self._value(value) for name, value in mapping(build.get("args")).items()}
         return Build(
             self._folder / (self._text(build.get("context")) or "."),
             self._text(build.get("dockerfile")) or "Dockerfile",
