@@ -47,6 +47,8 @@ class SavedDeployment:
     """What ``--build`` has last made for each image."""
     failures: Mapping[str, str] = field(default_factory=dict)
     """Step 3's diagnosis of each object that did not start."""
+    supply_draft: str = ""
+    """The lines for ``sim.toml`` that give those what they were seen to miss."""
     unapplied: frozenset[str] = frozenset()
     """Those of the failures whose edit is not applied. Their earlier version may run well."""
     version: str = ""

@@ -56,6 +56,7 @@ from sim.verify.deployment.deploy import deployed
 from sim.verify.deployment.reuse import Earlier
 from sim.verify.events.start import ApplyRejected, ImageUnavailable, Start
 from sim.verify.options import LiveOptions
+from sim.verify.report.supply_draft import settling_lines
 from sim.verify.sources import Sources
 from sim.verify.steps.results import judged
 
@@ -190,6 +191,7 @@ def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, options: Liv
             sources=sources,
             built=built,
             failures=failures,
+            supply_draft=GATE.redact(settling_lines(platform.recorder.history, platform.inventory)) if failures else "",
             unapplied=frozenset(unapplied),
             left_out=options.left_out,
         )

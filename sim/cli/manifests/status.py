@@ -67,6 +67,9 @@ def print_workloads(stack: ManifestStack, *, as_json: bool) -> int:
         for subject, why in failures.items():
             what = "was not applied" if subject in stack.deployment.unapplied else "did not start"
             lines += ["", f"{subject} {what}:", *map(wrapped, why.splitlines())]
+        if failures and stack.deployment.supply_draft:
+            lines += ["", "Complete these lines, add them to sim.toml, and run sim up again:", ""]
+            lines += stack.deployment.supply_draft.splitlines()  # not wrapped: they are to be pasted
         if has_copied_files(stack.id):
             lines += ["", "Its pods have files that a watch has copied. sim up --build builds them in."]
         if warning:

@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from sim.clock import SystemClock
+from sim.errors import EXIT_UNKNOWN
 from sim.support.waiting import poll
 from tests.docker.kept import SIM, removed_afterwards
 from tests.docker.programs.client_manifests import READY, web, write_manifests
@@ -116,3 +117,19 @@ def test_a_status_in_place_of_the_answers_ends_with_a_command_that_is_killed() -
         finally:
             fault.kill()
     assert has_status("200")
+
+
+def test_a_workload_that_misses_a_host_gets_the_lines_that_start_it() -> None:
+    ask = "import socket; socket.create_connection(('licence.example.com', 443), 5)"
+    before = {"initContainers": [{"name": "ask", "image": "sim/service", "command": ["python3", "-c", ask]}]}
+    objects = web("licensed", "", READY)
+    objects[0]["spec"]["template"]["spec"] |= before
+    Path("licensed.yaml").write_text(yaml.safe_dump_all(objects))
+
+    failed = subprocess.run([*SIM, "up", "all.yaml", "licensed.yaml"], capture_output=True, text=True, check=False)
+
+    assert failed.returncode == EXIT_UNKNOWN, failed.stdout + failed.stderr
+    drafted = failed.stdout.partition("run sim up again:\n\n")[2].partition("\n\n")[0]
+    assert drafted.startswith('[supply.servers."licence.example.com"]'), failed.stdout
+    Path("sim.toml").write_text(f"{Path('sim.toml').read_text()}{drafted}\n")
+    assert "sim.toml" not in _sim("up", "all.yaml", "licensed.yaml")

@@ -173,7 +173,7 @@ def _failed_on_guesses(start: Start, cause: NotReady, subjects: Subjects, doubts
     details: Details = {
         "place": subjects.place(start.target),
         "fidelity": start.fidelity,
-        "fix": "Complete the report's lines for sim.toml, and add them to that file.",
+        "fix": "Complete the drafted lines for sim.toml, and add them to that file.",
     }
     message = f"It {meaning} here ({cause.reason}), but {why}."
     return NOT_STARTED.unknown(
