@@ -194,8 +194,17 @@ class Startup:
         self.manifests.require_one_interface(workload)
         if self._runs_present_version(workload) and self._ports.is_listening(platform, workload):
             self._ready_s.setdefault(workload.id, platform.recorder.clock.now_s())
-            return True
+            return self._has_outlasted_its_start(workload)
         return False
+
+    def _has_outlasted_its_start(self, workload: Workload) -> bool:
+        """A program without a probe is Ready in the moment before it crashes."""
+        platform = self.platform
+        if workload.runs_to_completion or platform.servers_in(workload) or is_supplied(workload.id):
+            return True
+        if not (platform.cluster.capabilities.deploys_workloads and platform.runs_own_program(workload)):
+            return True
+        return all(rollout.is_steady(pod, time.time()) for pod in platform.view.ready_pods(workload))
 
     def _runs_present_version(self, workload: Workload) -> bool:
         view, earlier = self.platform.view, self.manifests.earlier
@@ -207,8 +216,7 @@ class Startup:
             return not any(map(is_ending, view.pods(workload)))
         if workload.runs_to_completion or self.platform.servers_in(workload):
             return True
-        are_steady = all(rollout.is_steady(pod, time.time()) for pod in view.ready_pods(workload))
-        return are_steady and not may_listen_soon(self.platform, workload)
+        return not may_listen_soon(self.platform, workload)
 
     def _has_failed(self, workload: Workload, cause: NotReadyCause, timer: WaitTimer) -> bool:
         """Whether ``sim up`` need not wait. A first start gets more time: its servers may still be setting up."""
