@@ -31,10 +31,10 @@ _DATABASE = {
     "volumes": ["./initdb:/docker-entrypoint-initdb.d:ro", "data:/var/lib/mysql"],
 }
 _GREETER = """\
-import socket
+import contextlib, socket
 listener = socket.create_server(("", 1389))
 while True:
-    with listener.accept()[0] as client:
+    with listener.accept()[0] as client, contextlib.suppress(OSError):  # a probe resets its connection
         client.sendall(b"%s")
 """
 _ASK_DIRECTORY = """\
