@@ -35,7 +35,7 @@ def contents(audited: Audited) -> Contents:
         keys = frozenset(key for field in ("data", "stringData", "binaryData") for key in mapping(data.get(field)))
         filled = data.get("type") == "kubernetes.io/service-account-token"
         found[known.created_in, known.kind, known.name] = keys if keys and not filled else None
-    for known, name, made in _made_secrets(audited):
+    for known, name, made in made_secrets(audited):
         place = known.created_in, "Secret", name
         written = found.get(place, frozenset())
         found[place] = None if made is None or written is None else made | written
@@ -45,7 +45,8 @@ def contents(audited: Audited) -> Contents:
     return found
 
 
-def _made_secrets(audited: Audited) -> Iterator[tuple[ObjectId, str, frozenset[str] | None]]:
+def made_secrets(audited: Audited) -> Iterator[tuple[ObjectId, str, frozenset[str] | None]]:
+    """Yields each object that makes a Secret, with that Secret's name and, if they are known, its keys."""
     for known, data in audited.of("ExternalSecret"):
         template = mapping(at(data, "spec", "target", "template"))
         keys = set(mapping(template.get("data")))

@@ -192,6 +192,8 @@ def test_every_rule_has_a_mistake_in_the_table_above() -> None:
     assert {rule.name for rule in RULES} == {rule for rule, *_ in (*tried, *MISTAKES)} | {
         "data-directory-shared",
         "gitops-contradiction",
+        "hook-deleted-by-upgrade",
+        "hook-runs-too-early",
         "namespace-renamed",
         "server-warning",
         "value-ignored",

@@ -63,7 +63,8 @@ _NOT_FOLLOWED = {
     "target-zone-loss target-preemption target-replicas-lowered target-rejects target-host-taken target-class-missing "
     "target-api-missing target-memory-overcommitted",
     "it changes sim.toml": "setting-unusable",
-    "it changes a chart, and only Helm renders one": "value-ignored helm-value-without-effect rendering-restarts-pods",
+    "it changes a chart, and only Helm renders one": "value-ignored helm-value-without-effect rendering-restarts-pods "
+    "hook-runs-too-early hook-deleted-by-upgrade",
 }
 """By the reason for which their advice is not followed here."""
 
