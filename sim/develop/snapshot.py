@@ -145,7 +145,7 @@ def _without_values(sources: Sources) -> Sources:
         variables={},
         streams=dict.fromkeys(sources.named.streams, ""),
     )
-    return replace(sources, base=Path(), settings=(), named=named)
+    return replace(sources, base=Path(), settings=(), named=named, target_file=None)
 
 
 def _written_objects(

@@ -13,6 +13,8 @@ from typing import Literal
 from sim.errors import RigError
 from sim.support import conda_forge
 
+KUBERNETES_VERSION = "1.34.3"
+"""That of sim's cluster, and so of its kubectl."""
 Program = Literal["kubectl", "kustomize", "helm", "docker-buildx", "micromamba"]
 
 
@@ -27,7 +29,7 @@ class _Package:
 _PACKAGES: Mapping[Program, _Package] = {
     "kubectl": _Package(
         "kubernetes-client",
-        "1.34.3",
+        KUBERNETES_VERSION,
         {
             "linux-64/kubernetes-client-1.34.3-h6950dcc_0.conda": (
                 "1d64241b9bc5bd6513094543b98e19ce80918b9df392cee6e001aebaafadcc8e"

@@ -11,6 +11,7 @@ from pathlib import Path
 from sim.errors import BadInput
 from sim.manifests.discover.chart_secrets import learn_named_values, values_of_setting
 from sim.manifests.discover.embedded import secrets_of_setting
+from sim.manifests.read.capabilities import Capabilities
 from sim.manifests.read.chart_options import DEFAULT_RELEASE, ChartOptions
 from sim.manifests.read.streams import STANDARD_INPUT, is_pipe, read_pipe
 from sim.manifests.units.finding import Unit, chosen, find_units
@@ -41,6 +42,8 @@ class Sources:
     named: Named = field(default_factory=Named)
     project_file: Path | None = None
     only: tuple[str, ...] = ()
+    target_file: Path | None = None
+    """The saved cluster that charts are rendered for."""
 
     @property
     def part(self) -> tuple[str, ...]:
@@ -80,7 +83,12 @@ class Sources:
         if project.deployments:
             _refuse_missing_paths(paths, project)
         streams = dict(map(read_pipe, dict.fromkeys(pipes)))
-        return replace(self, paths=tuple(map(Path, paths)), named=Named(streams=streams), project_file=None)
+        sources = replace(self, paths=tuple(map(Path, paths)), named=Named(streams=streams), project_file=None)
+        return sources if self.target_file else sources.for_target_of(project)
+
+    def for_target_of(self, project: Project) -> Sources:
+        target = project.target_of(self.named.name)
+        return replace(self, target_file=target.file if target else None)
 
     def _project_default(self, project: Project) -> Sources:
         """The first deployment of ``sim.toml``, or else its ``verify`` paths. Raises BadInput."""
@@ -89,7 +97,7 @@ class Sources:
             return self._checked_deployment(first_name, project)
         if not project.verify:
             raise BadInput("Name what you deploy.", next_step="a PATH, or a deployment: sim docs deployments")
-        return replace(self, paths=project.verify, units=self.units or project.units)
+        return replace(self, paths=project.verify, units=self.units or project.units).for_target_of(project)
 
     def _checked_deployment(self, name: str, project: Project) -> Sources:
         """The sources of that deployment. Raises BadInput if a file is missing, or an option contradicts it."""
@@ -107,9 +115,8 @@ class Sources:
             variables=deployment.variables,
             only=deployment.only,
         )
-        return replace(
-            self, paths=deployment.paths, named=named, project_file=project.file and Path(os.path.relpath(project.file))
-        )
+        project_file = project.file and Path(os.path.relpath(project.file))
+        return replace(self, paths=deployment.paths, named=named, project_file=project_file).for_target_of(project)
 
     def named_deployments(self) -> dict[str, Sources]:
         """Returns each deployment of the ``sim.toml`` that has this one, with the same options. Raises BadInput."""
@@ -174,8 +181,26 @@ class Sources:
     def all_units(self) -> list[Unit]:
         """Reads all units, whichever are chosen."""
         self._learn_secrets_of_settings()
-        charts = ChartOptions(self.values, self.release, lambda: program_path("helm"), self.settings, pull=self.pull)
+        charts = ChartOptions(
+            self.values,
+            self.release,
+            lambda: program_path("helm"),
+            self.settings,
+            pull=self.pull,
+            capabilities=self._capabilities,
+        )
         return find_units(self.paths, charts, self.namespace or self.named.namespace, self.base, named=self.named)
+
+    def _capabilities(self) -> Capabilities:
+        """A target's file is not committed, so not everybody has it. Step 1 says if it is unusable."""
+        if self.target_file is None:
+            return Capabilities()
+        from sim.manifests.target.reading import saved_cluster  # noqa: PLC0415 - only a target needs it
+
+        try:
+            return saved_cluster(self.target_file).capabilities
+        except BadInput:
+            return Capabilities()
 
     def _learn_secrets_of_settings(self) -> None:
         """Registers the secrets among ``--set`` and the deployment's variables for redaction.

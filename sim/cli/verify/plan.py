@@ -71,6 +71,7 @@ def make_plan(options: VerifyOptions, usual_stack: Callable[[Sources, Project], 
     refuse_contradictions(options, steps)
     sources = _sources(options)
     project = project_of(sources.folder)
+    sources = sources.for_target_of(project)
     acceptances = acceptances_of(options.accepted, project)
     since = earlier_report(options.since, options.against)
     live = _live_options(options, steps, project)

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+from sim.manifests.read.capabilities import Capabilities
 from sim.manifests.read.manifest_set import Manifest
 from sim.support.programs import program_path
 
@@ -21,7 +22,8 @@ class ChartOptions:
     ``settings`` are those of ``--set``. ``inline``: the values that a GitOps object has, each with helm's flag for a
     setting or else as YAML. ``is_complete``: nobody adds values when it is installed. ``pull``: dependencies may be
     downloaded. ``application``: the Argo CD Application that renders it. Without ``has_defaults``, its
-    ``values.yaml`` is not read. ``is_named``: the user has named this release.
+    ``values.yaml`` is not read. ``is_named``: the user has named this release. ``capabilities`` returns those of the
+    target, and is called only if there is a chart.
     """
 
     values: Sequence[Path] = ()
@@ -35,6 +37,9 @@ class ChartOptions:
     is_upgrade: bool = False
     has_defaults: bool = True
     is_named: bool = False
+    capabilities: Callable[[], Capabilities] = Capabilities
+    capability_flags: Sequence[str] = ()
+    """What helm is told of those for one chart."""
 
     @property
     def has_settings(self) -> bool:

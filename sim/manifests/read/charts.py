@@ -7,7 +7,7 @@ import os
 import re
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
@@ -21,6 +21,7 @@ from sim.manifests.discover.chart_secrets import (
     values_of_setting,
 )
 from sim.manifests.discover.unread_secrets import secrets_in_text
+from sim.manifests.read.capabilities import Capabilities, is_added
 from sim.manifests.read.chart_dependencies import Chart, with_dependencies
 from sim.manifests.read.chart_options import ChartOptions
 from sim.manifests.read.chart_values import document_of, ignored_values, line_at, require_shallow_values, text_of
@@ -28,7 +29,13 @@ from sim.manifests.read.documents import parse_objects
 from sim.manifests.read.manifest_set import Beyond, Location, Manifest, ManifestSet, Release, Unread, UnreadCause
 from sim.manifests.read.pipelines import given_by_pipeline, is_misspelt_value, left_empty
 from sim.manifests.read.placeholders import made_up
-from sim.manifests.read.preconditions import BUILT_IN_KINDS, apis_asked_for, has_remote_schema, value_asked_for
+from sim.manifests.read.preconditions import (
+    BUILT_IN_KINDS,
+    apis_asked_for,
+    apis_in_templates,
+    has_remote_schema,
+    value_asked_for,
+)
 from sim.manifests.read.renderings import Renderings
 from sim.manifests.read.repository import CHART_FILE as CHART_FILE  # noqa: PLC0414 - exported
 from sim.manifests.read.templates import Templates
@@ -37,6 +44,7 @@ from sim.nesting import TooDeepError
 from sim.not_checked import NotChecked
 from sim.support.marked_yaml import Plain
 from sim.support.redaction import GATE
+from sim.support.wording import some
 
 TIMEOUT_S = 120
 _SHOWN_ERROR = 700
@@ -57,6 +65,7 @@ _VERSION_TO_COME = re.compile(r"""^version: *(?:''|""|["']?[A-Z_$@]+["']?)?[ \r]
 """A pipeline fills it in when it packs the chart."""
 _SYNTAX_ERROR = re.compile(r"parse error at|cannot load|validation: chart|failed to parse")
 _BEYOND_HELM = "exceeded max depth"
+_FOR_ANOTHER_VERSION = "requires kubeVersion"
 _MOST_MADE_UP = 20
 _ADVICE = re.compile(r"\s*Use --debug flag.*")
 
@@ -79,6 +88,8 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         with _complete_chart(folder, options) as chart:
             for dependency in chart.local.values():
                 require_shallow_values(dependency, ())
+            asked = apis_in_templates(chart.folder)
+            options = replace(options, capability_flags=_capability_flags(chart.folder, options.capabilities(), asked))
             rendered, demanded = _render_chart(folder, chart.folder, options, namespace)
     except TooDeepError:
         raise
@@ -136,7 +147,26 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         "its release's values" if options.inline else "its default values"
     )
     note = f"Helm chart {folder.name}: templates rendered with {given}"
-    return ManifestSet([folder], manifests, failures, [note], ignored=ignored, entries=entries, around=around)
+    notes = [note, *_note_on_lacking_apis(folder, options.capabilities(), asked, manifests)]
+    return ManifestSet([folder], manifests, failures, notes, ignored=ignored, entries=entries, around=around)
+
+
+def _capability_flags(folder: Path, cluster: Capabilities, asked: Collection[str]) -> list[str]:
+    """Without them, helm takes the version of Kubernetes that it was compiled with."""
+    required = mapping(document_of(folder / CHART_FILE).data).get("kubeVersion")
+    apis = (f"--api-versions={api}" for api in cluster.served_among(asked))
+    return [f"--kube-version={cluster.version_for(str(required or ''))}", *apis]
+
+
+def _note_on_lacking_apis(
+    folder: Path, cluster: Capabilities, asked: Collection[str], rendered: Sequence[Manifest]
+) -> list[str]:
+    """Without a target, nobody knows whether the cluster has what a template looks for."""
+    used_groups = {manifest.id.group for manifest in rendered}
+    lacking = sorted(api for api in asked if is_added(api) and api.partition("/")[0] not in used_groups)
+    if cluster.api_versions or not lacking:
+        return []
+    return [f"Helm chart {folder.name}: rendered for a cluster without {some(lacking)}. For yours: sim docs target"]
 
 
 def _failure_of_helm(folder: Path, options: ChartOptions, error: str) -> Unread:
@@ -161,6 +191,8 @@ def _explain_failure(failure: Unread, chart: Chart, options: ChartOptions, *, ha
     """The failure as "not checked", if the chart only lacks something that it has when it is deployed."""
     if chart.absent and _OF_A_DEPENDENCY.search(failure.message):
         return replace(chart.absent[0], message=f"{chart.absent[0].message}, and the chart needs it", names=None)
+    if _FOR_ANOTHER_VERSION in failure.message and not options.capabilities().kube_version:
+        return replace(failure, cause=UnreadCause.UNAVAILABLE, next_step="name your cluster: sim docs target")
     lacks_a_value = _DEMANDED.search(failure.message) or (has_made_up and _ABOUT_A_VALUE.search(failure.message))
     if lacks_a_value and not options.is_complete:
         return replace(failure, cause=UnreadCause.UNAVAILABLE, next_step="give the value with --set or --values")
@@ -267,6 +299,7 @@ def run_helm(folder: Path, options: ChartOptions, namespace: str) -> subprocess.
         "--include-crds",
         "--skip-tests",
         *(f"--api-versions={kind}" for kind in BUILT_IN_KINDS),
+        *options.capability_flags,
         f"--namespace={namespace or 'default'}",
     ]
     if options.is_upgrade:

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import re
+import zlib
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from sim.manifests.read.chart_values import document_of, text_of
 from sim.manifests.read.manifest_set import Location
+from sim.manifests.read.renderings import template_texts
 from sim.support.plain import at, mapping
 
 BUILT_IN_KINDS = (
@@ -33,10 +36,18 @@ def apis_asked_for(failure: Location) -> list[str]:
     return _ASKED_API.findall("\n".join(lines))
 
 
+def apis_in_templates(chart: Path) -> set[str]:
+    """The APIs that it or one of its dependencies looks for."""
+    asked: set[str] = set()
+    with suppress(OSError, EOFError, zlib.error):  # helm names an archive that is damaged
+        for text in template_texts(chart):
+            asked.update(_ASKED_API.findall(text.decode(errors="replace")))
+    return asked
+
+
 def is_api_asked_for(chart: Path, api_version: str) -> bool:
     """Whether a template looks for it. Offline, helm finds every version that Kubernetes has ever had."""
-    templates = (file for file in chart.glob("templates/**/*") if file.is_file())
-    return any(api_version in _ASKED_API.findall(text_of(file)) for file in templates)
+    return api_version in apis_in_templates(chart)
 
 
 def value_asked_for(chart: Path, values_files: Sequence[Path], message: str) -> str:

@@ -70,7 +70,7 @@ class Renderings:
     def _between_installations(self) -> tuple[_Differences, bool]:
         """And whether the chart reads the clock."""
         with suppress(*_UNREADABLE), self.supplied() as chart:
-            texts = [*_template_texts(chart.folder), *(text.encode(errors="replace") for text in self.values)]
+            texts = [*template_texts(chart.folder), *(text.encode(errors="replace") for text in self.values)]
             reads_clock = any(map(_CLOCK.search, texts))
             if reads_clock:
                 _await_next_second(self.rendered_epoch_s)
@@ -109,7 +109,8 @@ def _templates(folder: Path) -> list[Path]:
     return [*filter(Path.is_file, own), *(file for subchart in subcharts for file in _templates(subchart))]
 
 
-def _template_texts(folder: Path) -> Iterator[bytes]:
+def template_texts(folder: Path) -> Iterator[bytes]:
+    """Those of its subcharts too, packed or not."""
     yield from (file.read_bytes() for file in _templates(folder))
     for archive in folder.glob("charts/**/*.tgz"):
         with gzip.open(archive) as unpacked:  # a tar file has its members' texts as they are

@@ -9,6 +9,7 @@ from enum import StrEnum
 
 from sim.manifests.audit.answers import causes
 from sim.manifests.read.autoscalers import autoscalers
+from sim.manifests.read.capabilities import Capabilities
 from sim.manifests.target.stripping import Object
 from sim.support.object_id import ObjectId
 from sim.support.settings.target_settings import NodePool
@@ -25,6 +26,7 @@ class Target:
     pools: Sequence[NodePool] = ()
     saved_at: datetime | None = None
     applied_replicas: Mapping[ObjectId, int] = field(default_factory=dict)
+    capabilities: Capabilities = field(default_factory=Capabilities)
 
     def of(self, *kinds: str) -> dict[ObjectId, Object]:
         return {known: data for known, data in self.objects.items() if known.kind in kinds}

@@ -6,11 +6,14 @@ import re
 import shlex
 from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import replace
 from datetime import UTC, datetime
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
 from sim.errors import BadInput
+from sim.manifests.read.capabilities import Capabilities
 from sim.manifests.read.documents import parse_objects
 from sim.manifests.read.objects import LAST_APPLIED
 from sim.manifests.target.model import Target
@@ -26,6 +29,8 @@ MAX_PODS = 30_000
 MAX_JSON_MB, MAX_YAML_MB = 400, 50
 _BYTES_PER_MB = 1_000_000
 _SECRET_IN_YAML = re.compile(r"^(?:[ -] )?kind: Secret\r?$", re.MULTILINE)
+_VERSION = re.compile(r"v?(\d{1,4})\.(\d{1,4})\.(\d{1,4})(?:-[\w.-]+)?")
+"""With a provider's suffix, for which Helm needs a ``kubeVersion`` that ends in ``-0``."""
 _CONFIDENTIAL = "has a Secret, which sim does not read; delete the file"
 
 
@@ -38,21 +43,47 @@ def read_target(settings: TargetSettings) -> Target:
     file = settings.file
     if file is None:
         return Target(pools=settings.pools)
+    saved = saved_cluster(file)
+    if not saved.of("Node") and not settings.pools:
+        raise _unusable(file, "has no Node")
+    return replace(saved, pools=settings.pools)
+
+
+def saved_cluster(file: Path) -> Target:
+    """The target of that file alone. Raises BadInput."""
+    if not file.is_file():
+        raise _unusable(file, "is no file" if file.exists() else "does not exist")
+    return _read(file, file.stat().st_mtime_ns)
+
+
+@lru_cache(maxsize=1)  # the charts are rendered for it, and then it is judged
+def _read(file: Path, _modified_ns: int) -> Target:
     items = dict(_identified(file))
     kinds = [known.kind for known in items]
     if "Secret" in kinds:
         raise _unusable(file, _CONFIDENTIAL)
-    if "Node" not in kinds and not settings.pools:
-        raise _unusable(file, "has no Node")
     if kinds.count("Node") > MAX_NODES or kinds.count("Pod") > MAX_PODS:
         raise _unusable(file, f"has more than the {MAX_NODES:,} nodes or {MAX_PODS:,} pods that sim can place")
     return Target(
         name=file.name,
         objects={known: stripped(known, item) for known, item in items.items() if _counts(known, item)},
-        pools=settings.pools,
         saved_at=_last_heartbeat(items) or datetime.fromtimestamp(file.stat().st_mtime, UTC),
         applied_replicas=dict(_applied_replicas(items, file)),
+        capabilities=_capabilities(items),
     )
+
+
+def _capabilities(items: dict[ObjectId, Object]) -> Capabilities:
+    """No kubelet is newer than its API server. An APIService is named VERSION.GROUP."""
+    versions = []
+    api_versions = set()
+    for known, item in items.items():
+        if known.kind == "Node" and (found := _VERSION.match(str(at(item, "status", "nodeInfo", "kubeletVersion")))):
+            versions.append((tuple(map(int, found.groups())), found[0]))
+        elif known.kind == "APIService":
+            version, _, group = known.name.partition(".")
+            api_versions.add(f"{group}/{version}" if group else version)
+    return Capabilities(max(versions)[1] if versions else "", frozenset(api_versions))
 
 
 def _unusable(file: Path, why: str) -> BadInput:
@@ -76,8 +107,6 @@ def _identified(file: Path) -> Iterator[tuple[ObjectId, Object]]:
 
 
 def _items(file: Path) -> list[Any]:
-    if not file.is_file():
-        raise _unusable(file, "is no file" if file.exists() else "does not exist")
     size_mb = file.stat().st_size / _BYTES_PER_MB
     if size_mb > MAX_JSON_MB:
         raise _unusable(file, f"has {size_mb:.0f} MB, and sim reads at most {MAX_JSON_MB} MB")
