@@ -191,7 +191,9 @@ def keeping_hooks(hooks: Hooks, sources: Sources, consent: Consent, options: Liv
             sources=sources,
             built=built,
             failures=failures,
-            supply_draft=GATE.redact(settling_lines(platform.recorder.history, platform.inventory)) if failures else "",
+            supply_draft=GATE.redact(settling_lines(list(platform.recorder.history), platform.inventory))
+            if failures
+            else "",
             unapplied=frozenset(unapplied),
             left_out=options.left_out,
         )

@@ -39,6 +39,7 @@ class Sources:
     units: tuple[str, ...] = ()
     settings: tuple[str, ...] = field(default=(), repr=False)
     pull: bool = False
+    may_download: bool = True
     named: Named = field(default_factory=Named)
     project_file: Path | None = None
     only: tuple[str, ...] = ()
@@ -66,8 +67,8 @@ class Sources:
 
     @property
     def files(self) -> tuple[Path, ...]:
-        """The paths, and the charts of the releases."""
-        return *self.paths, *(release.chart for release in self.named.releases)
+        """The paths, and the charts of the releases that are not downloaded."""
+        return *self.paths, *(release.chart for release in self.named.releases if not release.remote)
 
     def with_arguments(self, arguments: Sequence[str], project: Project) -> Sources:
         """Returns the sources that the arguments name, with the same options. Reads the pipes. Raises BadInput.
@@ -136,8 +137,10 @@ class Sources:
         releases = []
         for release in self.named.releases:
             chart = new_place(release.chart)
-            if chart.exists():
-                releases.append(replace(release, chart=chart, values=in_the_copy(release.values)))
+            value_files = {name: new_place(file) for name, file in release.value_files.items()}
+            if chart.exists() or release.remote:
+                values = in_the_copy(release.values)
+                releases.append(replace(release, chart=chart, values=values, value_files=value_files))
         return replace(
             self,
             paths=in_the_copy(self.paths),
@@ -187,6 +190,7 @@ class Sources:
             lambda: program_path("helm"),
             self.settings,
             pull=self.pull,
+            may_download=self.may_download,
             capabilities=self._capabilities,
         )
         return find_units(self.paths, charts, self.namespace or self.named.namespace, self.base, named=self.named)

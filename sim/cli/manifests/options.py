@@ -28,7 +28,7 @@ _OF_MANIFESTS = (
     click.option(
         "--pull/--no-pull",
         default=None,
-        help="Pull all images and chart dependencies, or nothing. Default: only official images.",
+        help="Pull all images and charts, or nothing. Default: only official images.",
     ),
     click.option("--build", is_flag=True, help="Build the images that Compose or sim.toml pairs with a Dockerfile."),
 )

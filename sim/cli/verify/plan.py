@@ -203,6 +203,7 @@ def _sources(options: VerifyOptions) -> Sources:
         units=options.units,
         settings=options.settings,
         pull=bool(options.pull),
+        may_download=options.pull is not False,
         only=_part_names(options),
     ).with_arguments(options.paths, find_project())
     if options.fix and sources.named.streams:

@@ -6,23 +6,22 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import tempfile
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from sim.errors import BadInput
+from sim.manifests.read.chart_cache import Helm, NotDownloadedError, downloaded
 from sim.manifests.read.chart_values import document_of
 from sim.manifests.read.manifest_set import Location, Unread, UnreadCause
 from sim.manifests.read.repository import CHART_FILE, Repository
 from sim.support.marked_yaml import Plain
 from sim.support.plain import at, entries, mapping
+from sim.support.settings.remote_chart import RemoteChart
 
-Helm = Callable[[], str | Path]
 _LISTS = (CHART_FILE, "requirements.yaml")
-_PULL_S = 60
 _DEEPEST = 8
 _NAME_OVERRIDES = ("fullnameOverride", "nameOverride")
 
@@ -148,7 +147,7 @@ class _Copy:
         name = str(dependency.get("name"))
         origin = str(dependency.get("repository") or "")
         if not origin.startswith("file://"):
-            return _pull(self.helm, dependency, charts) if self.helm and origin else "is not downloaded"
+            return _add_download(self.helm, dependency, charts) if self.helm and origin else "is not downloaded"
         folder = self.repository.inside(source, os.path.relpath(source / origin.removeprefix("file://"), source))
         if folder is None:
             return f"is outside the repository ({origin})"
@@ -165,27 +164,15 @@ class _Copy:
         return next((switch for switch in switches if isinstance(switch, bool)), True)
 
 
-def _pull(helm: Helm, dependency: Mapping[str, Plain], charts: Path) -> str:
-    """Downloads a dependency, with the user's own helm settings, which have the logins."""
-    name = str(dependency.get("name"))
-    origin = str(dependency.get("repository"))
-    alias = re.fullmatch(r"(?:@|alias:)(.+)", origin)
-    if alias or origin.startswith("oci://"):
-        source = ["--", f"{alias[1] if alias else origin.rstrip('/')}/{name}"]
-    else:
-        source = [f"--repo={origin}", "--", name]
-    charts.mkdir(exist_ok=True)
-    version = [f"--version={dependency['version']}"] if dependency.get("version") else []
+def _add_download(helm: Helm, dependency: Mapping[str, Plain], charts: Path) -> str:
+    """Why it could not be added; else empty."""
+    chart = RemoteChart(
+        str(dependency["repository"]), str(dependency.get("name")), str(dependency.get("version") or "")
+    )
     try:
-        ended = subprocess.run(
-            [str(helm()), "pull", f"--destination={charts}", *version, *source],
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            encoding="utf-8",
-            errors="replace",
-            timeout=_PULL_S,
-            check=False,
-        )
-    except (OSError, subprocess.TimeoutExpired):
-        return f"was not downloaded within {_PULL_S} s"
-    return f"was not downloaded: {' '.join(ended.stderr.split())[:300]}" if ended.returncode else ""
+        folder = downloaded(chart, helm)
+    except NotDownloadedError as error:
+        return str(error)
+    # Under two aliases, a chart may be there in two versions.
+    shutil.copytree(folder, charts / f"{folder.name}-{folder.parent.name}", dirs_exist_ok=True)
+    return ""

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
@@ -37,6 +37,10 @@ class ChartOptions:
     is_upgrade: bool = False
     has_defaults: bool = True
     is_named: bool = False
+    may_download: bool = True
+    """The charts that the user has named. Only ``--no-pull`` forbids that."""
+    value_files: Mapping[str, Path] = field(default_factory=dict)
+    """Those of ``--set-file``, by the names of their values."""
     capabilities: Callable[[], Capabilities] = Capabilities
     capability_flags: Sequence[str] = ()
     """What helm is told of those for one chart."""
@@ -44,4 +48,9 @@ class ChartOptions:
     @property
     def has_settings(self) -> bool:
         """Whether anything but a values file overrides the defaults. A GitOps object means even those."""
-        return bool(self.settings or self.inline or self.is_complete)
+        return bool(self.settings or self.inline or self.value_files or self.is_complete)
+
+
+def as_one_setting(text: str) -> str:
+    """Escapes its commas. In helm's ``--set``, a comma begins the next."""
+    return text.replace("\\,", ",").replace(",", "\\,")

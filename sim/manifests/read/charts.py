@@ -23,7 +23,7 @@ from sim.manifests.discover.chart_secrets import (
 from sim.manifests.discover.unread_secrets import secrets_in_text
 from sim.manifests.read.capabilities import Capabilities, is_added
 from sim.manifests.read.chart_dependencies import Chart, with_dependencies
-from sim.manifests.read.chart_options import ChartOptions
+from sim.manifests.read.chart_options import ChartOptions, as_one_setting
 from sim.manifests.read.chart_values import document_of, ignored_values, line_at, require_shallow_values, text_of
 from sim.manifests.read.documents import parse_objects
 from sim.manifests.read.manifest_set import Beyond, Location, Manifest, ManifestSet, Release, Unread, UnreadCause
@@ -148,7 +148,8 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     )
     note = f"Helm chart {folder.name}: templates rendered with {given}"
     notes = [note, *_note_on_lacking_apis(folder, options.capabilities(), asked, manifests)]
-    return ManifestSet([folder], manifests, failures, notes, ignored=ignored, entries=entries, around=around)
+    used = frozenset(file.resolve() for file in options.value_files.values())
+    return ManifestSet([folder], manifests, failures, notes, ignored=ignored, entries=entries, around=around, used=used)
 
 
 def _capability_flags(folder: Path, cluster: Capabilities, asked: Collection[str]) -> list[str]:
@@ -184,6 +185,8 @@ def _values_of(folder: Path, options: ChartOptions) -> list[Plain]:
     values = [values_of_file(text_of(file)) for file in (folder / "values.yaml", *options.values)]
     for flag, text in (*options.inline, *(("--set", setting) for setting in options.settings)):
         values.append(values_of_setting(flag, text) if flag else values_of_file(text))
+    for name, file in options.value_files.items():
+        values.append(values_of_setting("--set-json", f"{name}={json.dumps(text_of(file))}"))
     return values
 
 
@@ -308,6 +311,9 @@ def run_helm(folder: Path, options: ChartOptions, namespace: str) -> subprocess.
         command.append("--skip-schema-validation")
     # helm reads the names as one line of CSV.
     command += ['--values="{}"'.format(str(value.resolve()).replace('"', '""')) for value in options.values]
+    command += [
+        f"--set-file={name}={as_one_setting(str(file.resolve()))}" for name, file in options.value_files.items()
+    ]
     with tempfile.TemporaryDirectory(prefix="sim-helm-") as home:
         for number, (flag, text) in enumerate((*options.inline, *(("--set", setting) for setting in options.settings))):
             if not flag:

@@ -11,6 +11,7 @@ from pathlib import Path
 from sim.manifests.read.chart_values import document_of, text_of
 from sim.manifests.read.repository import CHART_FILE, Repository
 from sim.support.plain import mapping
+from sim.support.settings.remote_chart import is_cached
 
 _VENDOR_FOLDERS = frozenset({"vendor", "vendored", "third_party", "third-party", "thirdparty", "upstream"})
 _VENDOR_MARKS = (".git", "Kptfile")
@@ -49,7 +50,7 @@ def why_copied(file: Path) -> str:
         return ""
     from sim.manifests.read.chart_dependencies import is_downloaded_dependency  # noqa: PLC0415 - only for a chart
 
-    if is_downloaded_dependency(chart):
+    if is_cached(chart) or is_downloaded_dependency(chart):
         return f"{file.name} is part of the downloaded chart {chart.name}"
     return ""
 

@@ -11,6 +11,7 @@ from fnmatch import fnmatchcase
 from functools import partial
 from pathlib import Path
 
+from sim.manifests.read.chart_options import as_one_setting
 from sim.manifests.read.chart_values import document_of
 from sim.manifests.read.charts import read_chart
 from sim.manifests.read.files import SUFFIXES, found_files
@@ -24,16 +25,19 @@ from sim.manifests.units.scope import Scope
 from sim.manifests.units.target import (
     Deployer,
     SourceFolder,
-    as_one_setting,
     beyond_the_limit,
+    chart_source,
     components_of,
+    downloaded_for,
     elsewhere,
     folder_of,
     read_recipe,
+    repository_with,
 )
 from sim.nesting import require_shallow_settings
 from sim.support.marked_yaml import Plain
 from sim.support.plain import at, entries, mapping, texts
+from sim.support.settings.remote_chart import OCI, RemoteChart
 
 Source = Mapping[str, Plain]
 _AS_IN_KUSTOMIZE = ("namePrefix", "nameSuffix", "namespace", "commonLabels", "commonAnnotations", "patches", "replicas")
@@ -61,6 +65,11 @@ def _targets(application: Manifest, scope: Scope) -> list[SourceFolder | Unread]
 def _targets_of(application: Manifest, scope: Scope, path: FieldPath, source: Source) -> list[SourceFolder | Unread]:
     url = str(source.get("repoURL"))
     repository = scope.repository
+    if remote := _remote_chart(source):
+        chart = downloaded_for(application, scope, remote, *path)
+        if isinstance(chart, Unread):
+            return [chart]
+        return [_chart(application, scope, chart, path, mapping(source.get("helm")))]
     if unread := _not_here(application, scope, path, source):
         return [unread]
     is_certain = bool(repository.is_named_by(url)) and repository.is_checked_out(
@@ -71,9 +80,7 @@ def _targets_of(application: Manifest, scope: Scope, path: FieldPath, source: So
         return [folder]
     source = _with_overrides(source, folder, application.id.name)
     if (folder / CHART_FILE).is_file() and not (kustomization_in(folder) and "helm" not in source):
-        helm = mapping(source.get("helm"))
-        from_files = elsewhere(application, "has fileParameters, which are not read", *path, "helm")
-        return [_chart(application, scope, folder, path, helm), *([from_files] if helm.get("fileParameters") else [])]
+        return [_chart(application, scope, folder, path, mapping(source.get("helm")))]
     if kustomization_in(folder):
         settings = mapping(source.get("kustomize"))
         components, lacking = components_of(application, scope, folder, settings.get("components"), *path, "kustomize")
@@ -111,9 +118,16 @@ def _with_overrides(source: Source, folder: Path, name: str) -> Source:
     return merged
 
 
+def _remote_chart(source: Source) -> RemoteChart | None:
+    """Argo CD takes a ``repoURL`` without a scheme for an OCI registry."""
+    if not source.get("chart") or "plugin" in source:
+        return None
+    url = str(source.get("repoURL"))
+    repository = url if "://" in url else OCI + url
+    return RemoteChart(repository, str(source["chart"]), str(source.get("targetRevision") or ""))
+
+
 def _not_here(application: Manifest, scope: Scope, path: FieldPath, source: Source) -> Unread | None:
-    if source.get("chart"):
-        return elsewhere(application, f"installs the chart {source['chart']} from a chart repository", *path)
     if scope.repository.is_named_by(str(source.get("repoURL"))) is False:
         return elsewhere(application, "points to another repository", *path, "repoURL")
     if "plugin" in source:
@@ -122,15 +136,17 @@ def _not_here(application: Manifest, scope: Scope, path: FieldPath, source: Sour
 
 
 def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, helm: Source) -> SourceFolder | Unread:
-    repository = scope.repository
+    repository, own_files = scope.repository, repository_with(folder, scope)
     files: list[Path] = []
     referred = {f"${source.get('ref')}": str(source.get("repoURL")) for _, source in _sources(application)}
     for written in (_with_own_names(application, text) for text in texts(helm.get("valueFiles"))):
         first, _, rest = written.partition("/")
         if "://" in written or (first in referred and repository.is_named_by(referred[first]) is False):
             return elsewhere(application, f"has values that are not in this repository: {written}", *path, "helm")
-        base = repository.root if first in {"", *referred} else folder
-        matching = _matching_files(repository, base, rest if first in referred else written)
+        base = repository.root if first in referred else folder if first else own_files.root
+        matching = _matching_files(
+            repository if first in referred else own_files, base, rest if first in referred else written
+        )
         files += matching or ()
         if matching is None or not (matching or helm.get("ignoreMissingValueFiles")):
             message = f"Application {application.id.name}: {written} is not a file of this repository"
@@ -148,16 +164,23 @@ def _chart(application: Manifest, scope: Scope, folder: Path, path: FieldPath, h
         setting = f"{parameter.get('name')}={text if text.startswith('{') else as_one_setting(text)}"
         require_shallow_settings(setting, application.locate(*path, "helm", "parameters"))
         inline.append(("--set-string" if parameter.get("forceString") else "--set", setting))
+    value_files = {}
+    for parameter in map(mapping, entries(helm.get("fileParameters"))):
+        file = own_files.inside(folder, str(parameter.get("path")))
+        if file is None or not file.is_file():
+            return elsewhere(application, "has fileParameters that are not beside its chart", *path, "helm")
+        value_files[str(parameter.get("name"))] = file
     options = replace(
         scope.charts,
         values=[*files, *scope.charts.values],
         release=str(helm.get("releaseName") or application.id.name),
         inline=inline,
-        is_complete=not helm.get("fileParameters"),
+        value_files=value_files,
+        is_complete=True,
         application=application,
     )
     namespace = _namespace(application)
-    return SourceFolder(folder, lambda: in_namespace(read_chart(folder, options, namespace), namespace))
+    return chart_source(application, folder, lambda: in_namespace(read_chart(folder, options, namespace), namespace))
 
 
 def _with_own_names(application: Manifest, text: str) -> str:

@@ -151,12 +151,8 @@ def _scope_of(roots: Sequence[Path], named: Named, charts: ChartOptions, base: P
         name, has_value, value = setting.partition("=")
         if has_value:
             variables[name] = value
-    if roots:
-        first_source = roots[0]
-    elif named.releases:
-        first_source = named.releases[0].chart.resolve()
-    else:
-        first_source = base
+    own_charts = [release.chart.resolve() for release in named.releases if not release.remote]
+    first_source = (*roots, *own_charts, base)[0]
     return Scope(Repository.around(first_source), charts, variables)
 
 

@@ -9,6 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from sim.manifests.discover.containers import content_of
+from sim.manifests.read.chart_options import as_one_setting
 from sim.manifests.read.chart_values import document_of
 from sim.manifests.read.charts import read_chart
 from sim.manifests.read.files import found_files
@@ -25,18 +26,21 @@ from sim.manifests.units.scope import Scope
 from sim.manifests.units.target import (
     Deployer,
     SourceFolder,
-    as_one_setting,
     beyond_the_limit,
+    chart_source,
     components_of,
+    downloaded_for,
     elsewhere,
     folder_of,
     read_recipe,
+    repository_with,
 )
 from sim.manifests.units.version_ranges import is_in_range, numbers_of
 from sim.manifests.workloads import WORKLOADS
 from sim.nesting import require_shallow_settings
 from sim.support.marked_yaml import Plain
 from sim.support.plain import at, entries, labels, mapping, texts
+from sim.support.settings.remote_chart import RemoteChart
 from sim.support.wording import listed
 
 _AS_IN_KUSTOMIZE = {"targetNamespace": "namespace"} | {
@@ -160,9 +164,8 @@ def _release(by: Manifest, scope: Scope) -> list[SourceFolder | Unread]:
         return [folder]
     if spec.get("postRenderers"):
         return [elsewhere(by, "has a post-renderer, and none is run", "spec", "postRenderers")]
-    files = [
-        scope.repository.inside(scope.repository.root, file) for file in texts(at(by.data, *_CHART, "valuesFiles"))
-    ]
+    own_files = repository_with(folder, scope)
+    files = [own_files.inside(own_files.root, file) for file in texts(at(by.data, *_CHART, "valuesFiles"))]
     inline = []
     is_complete = all(file and file.is_file() for file in files)
     for source in entries(spec.get("valuesFrom")):
@@ -193,7 +196,7 @@ def _release(by: Manifest, scope: Scope) -> list[SourceFolder | Unread]:
         return replace(found, failures=[replace(failure, cause=UnreadCause.UNAVAILABLE) for failure in found.failures])
 
     unread = [] if is_complete else [elsewhere(by, "has values that cannot be read here", "spec", "valuesFrom")]
-    return [SourceFolder(folder, read), *unread]
+    return [chart_source(by, folder, read), *unread]
 
 
 def _chart_folder(by: Manifest, scope: Scope) -> Path | Unread:
@@ -210,7 +213,26 @@ def _chart_folder(by: Manifest, scope: Scope) -> Path | Unread:
     folders = scope.repository.charts.get(name, ()) if chart else ()
     same = [folder for folder in folders if is_in_range(_version_of(folder), version)]
     same = same or [folder for folder in folders if _is_next_release(_version_of(folder), version)]
-    return same[0] if len(same) == 1 else elsewhere(by, "installs a chart from a chart repository", *_CHART, "chart")
+    if len(same) == 1:
+        return same[0]
+    if remote := _remote_chart(by, scope):
+        return downloaded_for(by, scope, remote, *_CHART, "chart")
+    return elsewhere(by, "installs a chart from a chart repository", *_CHART, "chart")
+
+
+def _remote_chart(by: Manifest, scope: Scope) -> RemoteChart | None:
+    """None unless its HelmRepository or OCIRepository is among the manifests, and names a version or a range."""
+    reference = mapping(at(by.data, "spec", "chartRef") or at(by.data, *_CHART, "sourceRef"))
+    source = scope.find(reference.get("kind"), reference.get("namespace") or by.id.namespace, reference.get("name"))
+    if source is None:
+        return None
+    url, ref = str(at(source.data, "spec", "url")), mapping(at(source.data, "spec", "ref"))
+    if source.id.kind == "HelmRepository":
+        return RemoteChart(url, str(at(by.data, *_CHART, "chart")), str(at(by.data, *_CHART, "version") or ""))
+    version = ref.get("semver") or ref.get("tag")
+    if source.id.kind == "OCIRepository" and version and not ref.get("digest"):
+        return RemoteChart.at_reference(url, str(version))
+    return None
 
 
 def _version_of(chart: Path) -> str:
@@ -262,5 +284,7 @@ HELM_RELEASE = Deployer(
     group="helm.toolkit.fluxcd.io",
     kind="HelmRelease",
     targets=_release,
-    needs=lambda by: _kinds_and_names(at(by.data, *_CHART, "sourceRef"), *entries(at(by.data, "spec", "valuesFrom"))),
+    needs=lambda by: _kinds_and_names(
+        at(by.data, *_CHART, "sourceRef"), at(by.data, "spec", "chartRef"), *entries(at(by.data, "spec", "valuesFrom"))
+    ),
 )

@@ -62,7 +62,9 @@ class _Pending:
 def folders_named(found: ManifestSet, scope: Scope) -> Iterator[Path]:
     for by in deployers_in(found):
         targets = DEPLOYERS[by.id.group, by.id.kind].targets(by, scope)
-        yield from (target.folder for target in targets if isinstance(target, SourceFolder))
+        yield from (
+            target.folder for target in targets if isinstance(target, SourceFolder) and not target.is_downloaded
+        )
 
 
 def follow(root: ManifestSet, scope: Scope) -> list[Branch]:

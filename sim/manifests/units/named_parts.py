@@ -10,6 +10,8 @@ from functools import partial
 from pathlib import Path
 
 from sim.manifests.read.builds import AT_ONCE
+from sim.manifests.read.chart_cache import NOT_DOWNLOADED_STEP, NotDownloadedError, downloaded
+from sim.manifests.read.chart_options import ChartOptions
 from sim.manifests.read.charts import read_chart
 from sim.manifests.read.manifest_set import Location, ManifestSet, Unread, UnreadCause, join_sets
 from sim.manifests.read.paths import (
@@ -95,10 +97,33 @@ def _read_release(release: HelmRelease, scope: Scope, namespace: str) -> Manifes
         for name, value in release.settings.items()
     ]
     options = replace(
-        scope.charts, values=[*release.values, *scope.charts.values], release=release.name, inline=inline, is_named=True
+        scope.charts,
+        values=[*release.values, *scope.charts.values],
+        release=release.name,
+        inline=inline,
+        value_files=release.value_files,
+        is_named=True,
     )
+    folder = _folder_of(release, options)
+    if isinstance(folder, Unread):
+        return ManifestSet([release.chart], (), [folder])
     namespace = release.namespace or namespace
-    return in_namespace(read_chart(release.chart.resolve(), options, namespace), namespace)
+    return in_namespace(read_chart(folder, options, namespace), namespace)
+
+
+def _folder_of(release: HelmRelease, options: ChartOptions) -> Path | Unread:
+    remote = release.remote
+    if remote is None or release.chart.is_dir():
+        return release.chart.resolve()
+    why, next_step = "is not downloaded", "omit --no-pull once"
+    if options.may_download:
+        try:
+            return downloaded(remote, options.helm)
+        except NotDownloadedError as error:
+            why, next_step = str(error), NOT_DOWNLOADED_STEP
+    place = Location((release.named_in or release.chart).resolve(), 0)
+    message = f"the chart {remote.name} {remote.version} {why}"
+    return Unread(UnreadCause.UNAVAILABLE, place, message, next_step, part=f"release {release.name}")
 
 
 def _read_charts(folders: Sequence[Path], roots: Sequence[Path], scope: Scope, namespace: str) -> list[Part]:

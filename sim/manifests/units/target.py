@@ -7,23 +7,27 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from sim.manifests.read.builds import read_build
+from sim.manifests.read.chart_cache import NOT_DOWNLOADED_STEP, NotDownloadedError, downloaded
 from sim.manifests.read.documents import Prepare
 from sim.manifests.read.files import MAX_FILES
 from sim.manifests.read.kustomizations import inputs_of
 from sim.manifests.read.kustomize import Recipe
 from sim.manifests.read.manifest_set import Manifest, ManifestSet, Unread, UnreadCause, join_sets
 from sim.manifests.read.paths import read_file
+from sim.manifests.read.repository import Repository
 from sim.manifests.units.scope import Scope
 from sim.support.marked_yaml import Plain
 from sim.support.plain import texts
+from sim.support.settings.remote_chart import RemoteChart, is_cached
 
 
 @dataclass(frozen=True, slots=True)
 class SourceFolder:
-    """A folder of this repository."""
+    """A folder of this repository. For a chart that ``is_downloaded``, that of the object which installs it."""
 
     folder: Path
     read: Callable[[], ManifestSet]
+    is_downloaded: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -54,6 +58,29 @@ def elsewhere(by: Manifest, why: str, *path: str | int, next_step: str = "") -> 
     part = f"{by.id.kind} {by.id.name}"
     next_step = next_step or "verify what it deploys in a run of its own (sim docs deployments), and accept it here"
     return Unread(UnreadCause.UNAVAILABLE, by.locate(*path), f"{part} {why}", next_step, names=frozenset(), part=part)
+
+
+def downloaded_for(by: Manifest, scope: Scope, chart: RemoteChart, *path: str | int) -> Path | Unread:
+    """The folder of a chart that it installs from a chart repository."""
+    what = f"installs the chart {chart.name} from a chart repository"
+    if not scope.charts.pull:
+        return elsewhere(by, what, *path, next_step="--pull, or accept it")
+    try:
+        return downloaded(chart, scope.charts.helm)
+    except NotDownloadedError as error:
+        return elsewhere(by, f"{what}, and that {error}", *path, next_step=NOT_DOWNLOADED_STEP)
+
+
+def chart_source(by: Manifest, chart: Path, read: Callable[[], ManifestSet]) -> SourceFolder:
+    """Units are named after their folders, which must not be those of the cache."""
+    if is_cached(chart):
+        return SourceFolder(by.locate().file.parent, read, is_downloaded=True)
+    return SourceFolder(chart, read)
+
+
+def repository_with(chart: Path, scope: Scope) -> Repository:
+    """Where the files are that a GitOps object names beside a chart: those of a download are within it."""
+    return Repository(chart) if is_cached(chart) else scope.repository
 
 
 def folder_of(by: Manifest, scope: Scope, written: str, *path: str | int, is_certain: bool) -> Path | Unread:
@@ -108,8 +135,3 @@ def read_recipe(recipe: Recipe, prepare: Prepare) -> ManifestSet:
     inputs = inputs_of([*folders, *recipe.components], files)
     whole = replace(recipe, resources=(*folders, *files), unrestricted=recipe.unrestricted or bool(files))
     return read_build(whole, inputs, prepare)
-
-
-def as_one_setting(text: str) -> str:
-    """Escapes its commas. In helm's ``--set``, a comma begins the next."""
-    return text.replace("\\,", ",").replace(",", "\\,")

@@ -19,26 +19,41 @@ from sim.support.settings.keys import (
     Key,
     Text,
     Texts,
+    is_valid,
     keys_of,
-    local_path,
     local_paths,
     read_fields,
 )
+from sim.support.settings.remote_chart import EXACT_VERSION, OCI, RemoteChart
 from sim.support.settings.target_settings import TargetSettings, parse_target
 from sim.support.settings.toml_lines import KeyPath, closest
 
 _Name = Annotated[str, Meta(pattern="^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$")]
+_Repository = Annotated[str, Meta(pattern=r"^((https?|oci)://|@)\S+$")]
+_Version = Annotated[str, Meta(pattern=f"^{EXACT_VERSION}$")]
 _DEPLOYMENT_NAME = re.compile(r"\w[\w.-]*")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HelmRelease:
-    """``settings`` are those of ``set``, by their dotted names."""
+    """``settings`` are those of ``set``, by their dotted names. A ``remote`` one has its ``chart`` in the cache."""
 
     chart: Annotated[
         Path,
-        Key(Text, '"charts/web"', "The folder that has `Chart.yaml`. Required.", required=True, convert=local_path),
+        Key(
+            Text,
+            '"charts/web"',
+            "The folder that has `Chart.yaml`, a reference that begins with `oci://`, or a chart of `repository`."
+            " Required.",
+            required=True,
+        ),
     ]
+    repository: Annotated[
+        str, Key(_Repository, '"https://charts.example.com"', "Like `helm --repo`. sim uses your Helm logins.")
+    ] = ""
+    version: Annotated[
+        str, Key(_Version, '"1.4.2"', "The exact version of a chart that is downloaded. Required for one.")
+    ] = ""
     name: Annotated[str, Key(_Name, '"web"', "The release name. Required.", required=True)]
     namespace: Annotated[str, Key(_Name, '"shop"', "Like `helm --namespace`. Default: that of the deployment.")] = ""
     values: Annotated[
@@ -55,6 +70,19 @@ class HelmRelease:
             parse=_helm_settings,
         ),
     ] = field(default_factory=dict, repr=False)
+    value_files: Annotated[
+        Mapping[str, Path],
+        Key(
+            AnyTable,
+            '{"config.rules" = "rules.yaml"}',
+            "Like `helm --set-file`.",
+            name="set_file",
+            parse=_value_files,
+        ),
+    ] = field(default_factory=dict)
+    remote: RemoteChart | None = None
+    named_in: Path | None = None
+    """The settings that name the ``remote`` chart."""
 
 
 class NamedDeployment(Confidential, frozen=True, kw_only=True):
@@ -116,7 +144,9 @@ class NamedDeployment(Confidential, frozen=True, kw_only=True):
         files = [(path, self.where.at("paths")) for path in self.paths]
         for index, release in enumerate(self.releases):
             place = self.where.at("releases").at(index)
-            files.append((release.chart, place.at("chart")))
+            if not release.remote:
+                files.append((release.chart, place.at("chart")))
+            files += [(file, place.at("set_file")) for file in release.value_files.values()]
             files += [(file, place.at("values")) for file in release.values]
         return files
 
@@ -124,11 +154,11 @@ class NamedDeployment(Confidential, frozen=True, kw_only=True):
         """Raises BadInput."""
         for path, where in self.files:
             if not os.path.exists(path):  # noqa: PTH110 - never raises
-                hint = "correct the path; for a chart from a chart repository, pipe helm template into sim"
+                hint = "correct the path; for a chart from a chart repository, add repository and version"
                 raise where.error(f"names {path}, which does not exist", _nearest_file(path) or hint)
             if where.keys[-1] == "chart" and not (path / "Chart.yaml").is_file():
                 raise where.error(f"names {path}, which has no Chart.yaml", "the chart's own folder")
-            if where.keys[-1] == "values" and not path.is_file():
+            if where.keys[-1] in {"values", "set_file"} and not path.is_file():
                 raise where.error(f"names {path}, which is no file")
 
 
@@ -160,7 +190,33 @@ def _deployment(name: str, given: object, where: KeyPath) -> NamedDeployment:
 def _releases(given: object, where: KeyPath) -> tuple[HelmRelease, ...]:
     if not isinstance(given, list):
         raise _wrong_type(NamedDeployment, "releases", where)
-    return tuple(HelmRelease(**read_fields(HelmRelease, entry, where.at(index))) for index, entry in enumerate(given))
+    return tuple(_release(entry, where.at(index)) for index, entry in enumerate(given))
+
+
+def _release(given: object, where: KeyPath) -> HelmRelease:
+    fields = read_fields(HelmRelease, given, where)
+    chart, repository, version = fields.pop("chart"), fields.get("repository"), fields.get("version")
+    if not repository and not chart.startswith(OCI):
+        if version:
+            raise where.at("version").error("is for a chart that is downloaded", "add repository, or remove it")
+        return HelmRelease(chart=where.beside(chart), **fields)
+    if repository and "/" in chart:
+        raise where.at("chart").error("is not the name of a chart in that repository", "its name alone")
+    if not version:
+        raise where.error("has no version", f"version = {keys_of(HelmRelease)['version'].example}")
+    remote = RemoteChart(repository, chart, version) if repository else RemoteChart.at_reference(chart, version)
+    return HelmRelease(chart=remote.folder, remote=remote, named_in=where.beside(where.file.name), **fields)
+
+
+def _value_files(given: object, where: KeyPath) -> dict[str, Path]:
+    if not isinstance(given, dict):
+        raise _wrong_type(HelmRelease, "set_file", where)
+    files = dict(_by_dotted_name(given))
+    if not all(is_valid(file, Text) for file in files.values()):
+        raise _wrong_type(HelmRelease, "set_file", where)
+    if any(is_setting_too_deep(name, "") for name in files):
+        raise TooDeepError(where.place)
+    return {name: where.beside(file) for name, file in files.items()}
 
 
 def _variables(given: object, where: KeyPath) -> dict[str, str]:

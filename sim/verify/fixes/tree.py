@@ -14,6 +14,7 @@ from sim.manifests.read.ownership import why_vendored
 from sim.manifests.read.repository import CHART_FILE, Repository
 from sim.manifests.units.finding import Unit
 from sim.manifests.units.named import Named
+from sim.support.settings.remote_chart import is_cached
 from sim.verify.fixes.change import NoPatchError
 from sim.verify.fixes.source_edits import SourceEdit
 from sim.verify.sources import Sources
@@ -104,17 +105,22 @@ class Tree:
         return self._why_vendored[file]
 
     def read(self, file: Path) -> str:
-        """The file's current text. Raises NoPatchError if a patch could not change the file."""
-        if not file.resolve().is_relative_to(self.root):
-            raise NoPatchError(f"{file.name} is outside the repository")
+        """The file's current text. Raises NoPatchError for one that is neither the user's nor a downloaded chart's."""
+        if not is_cached(self.in_repository(file)):
+            self._require_inside(file)
         try:
             return file.read_bytes().decode("utf-8")
         except (OSError, UnicodeDecodeError) as error:
             raise NoPatchError(f"{file.name} cannot be read as UTF-8") from error
 
+    def _require_inside(self, file: Path) -> None:
+        if not file.resolve().is_relative_to(self.root):
+            raise NoPatchError(f"{file.name} is outside the repository")
+
     def original(self, file: Path) -> str:
         """The file's text before any fix; empty for one that a fix creates."""
         if file not in self._originals:
+            self._require_inside(file)
             self._originals[file] = self.read(file) if file.exists() else ""
         return self._originals[file]
 
