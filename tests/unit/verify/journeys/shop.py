@@ -47,6 +47,7 @@ ORDERS = DataPlace(STORE, Location("list", "orders", LocationRole.STORED))
 LEASES = DataPlace(STORE, Location("sorted set", "leases", LocationRole.STORED))
 BY_DATE = DataPlace(STORE, Location("sorted set", "by-date", LocationRole.STORED))
 LATEST = DataPlace(STORE, Location("string", "last", LocationRole.STORED))
+RECEIPTS = DataPlace(STORE, Location("list", "receipts", LocationRole.STORED))
 LOG = DataPlace(WEB, Location("file", "/var/log/web.log", LocationRole.TRANSIENT))
 
 
@@ -59,6 +60,8 @@ class Shop:
     jobs_have_ids: bool = True
     jobs_have_keys: bool = True
     has_reminders: bool = False
+    has_receipts: bool = False
+    """The web server stores one for each order, before the worker gets the job."""
     chores: int = 0
     """Tasks that a worker has taken from another queue, which never has an order."""
     dead_letters: int = 0
@@ -145,6 +148,8 @@ class Shop:
                 without_ids = by_key(jobs) if keys and self.jobs_have_keys else [OTHER_JOBS] * len(jobs)
                 lists[queue] = jobs if self.jobs_have_ids else without_ids
             lists[CHORES] = [OTHER_JOBS] * self.chores
+        if self.has_receipts:
+            lists[RECEIPTS] = self.posted
         if self.has_reminders:
             lists[REMINDERS] = [OTHER_JOBS] * len(self.posted)
         return {place: Counter(entries) for place, entries in lists.items() if entries}

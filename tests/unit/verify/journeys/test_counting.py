@@ -307,3 +307,16 @@ def test_where_jobs_show_nothing_a_reserved_one_is_neither_a_loss_nor_an_excuse(
     drilled.drill("pod killed", [WORKER], fault)
     assert drilled.not_passed() == findings
     assert not any(result.not_checked for result in drilled.results())
+
+
+@pytest.mark.parametrize(
+    ("has_receipts", "what"),
+    [(True, "were stored only in part, and not in list orders of store, when"), (False, "were lost when")],
+)
+def test_a_write_that_another_store_has_is_a_loss_that_names_its_part(has_receipts, what):
+    drilled = Drilled(Shop(has_receipts=has_receipts))
+    drilled.drill("pod deleted", [WORKER], _drop_jobs)
+    (lost,) = (result for result in drilled.results() if result.status == "FAIL")
+    assert (lost.severity, lost.numbers["lost"]) == ("critical", 3)
+    assert what in lost.message
+    assert ("give the journey a read" in lost.fix) == has_receipts

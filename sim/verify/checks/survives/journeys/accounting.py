@@ -28,6 +28,8 @@ class TurnBalance:
     lost: tuple[str, ...] = ()
     vanished: tuple[str, ...] = ()
     lost_from: tuple[DataPlace, ...] = ()
+    is_partial: bool = False
+    """Each of the ``lost`` has never been whole, but is in another of the journey's stores."""
     repeated: tuple[str, ...] = ()
     stuck: tuple[str, ...] = ()
     delayed: tuple[str, ...] = ()
@@ -48,6 +50,7 @@ class TurnBalance:
             lost=(*self.lost, *later.vanished),
             vanished=(*self.vanished, *later.vanished),
             lost_from=tuple(dict.fromkeys((*self.lost_from, *later.lost_from))),
+            is_partial=False,
             noticed_in=later.count.part,
         )
 
@@ -125,6 +128,7 @@ class _Books:
             lost -= self._whole_in(later)
         repeated = {entry for ledger in ledgers.values() for entry in ledger.duplicated} - self.repeated
         vanished &= lost
+        stored = {entry for store, ledger in ledgers.items() if store for entry in ledger.consumed}
         self.seen_s |= dict.fromkeys(examined - all_missing, count.t_s)
         self.lost |= lost
         self.repeated |= repeated
@@ -136,6 +140,7 @@ class _Books:
             lost=tuple(sorted(lost)),
             vanished=tuple(sorted(vanished)),
             lost_from=tuple(store for store, ledger in ledgers.items() if store and lost.intersection(ledger.lost)),
+            is_partial=bool(lost) and not vanished and lost <= stored,
             repeated=tuple(sorted(repeated)),
             stuck=tuple(sorted(stuck)),
             delayed=tuple(sorted(delayed)),

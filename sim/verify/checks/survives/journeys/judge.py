@@ -194,11 +194,15 @@ class _Judge:
             evidence.append(f"{len(balance.vanished)} of them were there at an earlier count")
         if balance.noticed_in:
             evidence.append(f"they were first missed after a later drill ({balance.noticed_in})")
-        failure = self._failed(self.rules.lost, blame.workload, turn, balance.lost, "were lost", *evidence)
+        what, fix = "were lost", blame.fix
+        if balance.is_partial and balance.lost_from:
+            what = f"were stored only in part, and not in {listed(map(str, balance.lost_from))},"
+            fix += " If no customer would miss that part, give the journey a read."
+        failure = self._failed(self.rules.lost, blame.workload, turn, balance.lost, what, *evidence)
         numbers = {"acknowledged": balance.examined, "lost": len(balance.lost)}
         origin = Origin.MANIFESTS if blame.problem else Origin.IMAGES
         facts = replace(failure.facts, problem=blame.problem)
-        return replace(failure, fix=blame.fix, numbers=numbers, origin=origin, facts=facts)
+        return replace(failure, fix=fix, numbers=numbers, origin=origin, facts=facts)
 
     def _repeat(self, turn: CountedTurn) -> Result | None:
         repeated = turn.balance.repeated
@@ -233,7 +237,7 @@ class _Judge:
         on_path = [other for other in hit if other != workload and other in self.journey.path]
         when = f"when {count.when}" if workload in hit else f"by a fault of {self.subjects.names(on_path or hit)}"
         if workload == self.journey.target:
-            what, when = f"{what},", "but no fault hit their store or a workload on their way"
+            what, when = f"{what.removesuffix(',')},", "but no fault hit their store or a workload on their way"
             evidence = (*evidence, f"they were first missed after a fault of {self.subjects.names(hit)}")
         message = f"{len(ids)} of {turn.balance.examined} acknowledged writes of {self._name} {what} {when}."
         lines = [f"{turn.drill}: {named(ids, _NAMED_IDS)}", *evidence, self._route()]

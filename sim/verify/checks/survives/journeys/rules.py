@@ -14,9 +14,9 @@ LOSES_WRITES = Rule(
     Severity.CRITICAL,
     "The application loses writes that it has accepted",
     promise="Writes that the application accepts survive the drills that ran",
-    finds="A write of a journey was acknowledged, and after a drill it is missing, and no queue or other place "
-    "has a job for it.",
-    reason="The customer has been told that the order is accepted, and nobody will ever see it.",
+    finds="A write of a journey was acknowledged, and after a drill it is missing from one of its stores, and no "
+    "queue or other place has a job for it.",
+    reason="The customer has been told that the order is accepted, and all or a part of it is gone for good.",
     fix="Answer only once the write is committed or its message is confirmed, and acknowledge a job only once its "
     "result is stored.",
 )
