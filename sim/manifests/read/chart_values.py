@@ -15,6 +15,7 @@ from sim.support.plain import at, entries
 from sim.support.problems import spell_path
 
 _NAMED = re.compile(r"(?<=[.\"])[\w-]+")  # .Values.name, or index .Values "name"
+_QUOTED = re.compile(r"(?<=[\"`])[^\"`\s]+(?=[\"`])")  # only so can a key have a dot or a slash
 _IN_A_VALUE = re.compile(r"\.Values\.([\w-]+)")  # a value may be a template itself
 _WITH_ANCHOR = re.compile(r"^([\w-]+): *&", re.MULTILINE)
 
@@ -25,11 +26,9 @@ def ignored_values(folder: Path, given: Sequence[Path]) -> Iterator[Unread]:
     Of the chart's own values only switches that are on count: the others may be there as examples.
     """
     templates = (file for file in (folder / "templates").rglob("*") if file.is_file())
-    named = {
-        "global",
-        *_keys_of_dependencies(folder),
-        *(name for file in templates for name in _NAMED.findall(text_of(file))),
-    }
+    named = {"global", *_keys_of_dependencies(folder)}
+    for template in map(text_of, templates):
+        named.update(_NAMED.findall(template), _QUOTED.findall(template))
     whole = not (folder / "charts").is_dir()  # another chart may read any value
     own = folder / "values.yaml"
     for file in (own, *(file.resolve() for file in given)):

@@ -81,6 +81,8 @@ def test_each_form_is_compared_with_its_server(form, password, outcome):
         ("github://owner/project", []),
         ("postgres://me:secret@${HOST}/shop", []),
         ("http://PLACEHOLDER/", []),
+        ("addr=cache:6379,pool_size=100,db=0,ssl=false", [("cache", 6379)]),
+        ("addr=web:80,team=shop", []),
         ("host=web,team=shop", []),
         ("server=gunicorn", []),
     ],

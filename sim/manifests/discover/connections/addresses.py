@@ -32,6 +32,8 @@ _HOST_AND_PORT = re.compile(
 _PDO_DRIVER = re.compile(r"(?i:dbi:)?(mysql|pgsql|Pg|MariaDB|sqlsrv):(?=\w+=)")
 _ADO_PAIR = re.compile(r"""\s*([A-Za-z][\w ]*)=\s*("(?:[^"]|"")*"|'(?:[^']|'')*'|\{[^{}]*\}|[^;]*?)\s*(?:;+|$)""")
 _LIBPQ_PAIR = re.compile(r"(\w+)(?: = |=)('(?:[^'\\]|\\.)*'|\S*)(?:\s+|$)")
+_COMMA_PAIR = re.compile(r"(\w+)=([^,]*)(?:,|$)")
+_ADDR_WITH_A_PORT = re.compile(r"(?:^|,)addr=[\w.-]+:\d+(?:,|$)")
 _OPTION = re.compile(r"[?&;]([\w.-]+)=([^&;]*)")
 _HOST_KEYS = ("host", "server", "datasource", "address", "addr", "hostaddr")
 _USER_KEYS = ("user", "username", "userid", "uid")
@@ -163,11 +165,11 @@ def _of_go_dsn(dsn: re.Match[str]) -> Iterator[Address]:
 
 
 def _of_keywords(text: str) -> list[Address]:
-    """Reads the forms of ADO.NET, ODBC, PDO and libpq."""
+    """Reads the forms of ADO.NET, ODBC, PDO and libpq, and Go's ``addr=host:6379,db=0``."""
     driver = _PDO_DRIVER.match(text)
     text = text[driver.end() :] if driver else text
     forms = (_pairs(text, _ADO_PAIR), _pairs(text, _LIBPQ_PAIR))
-    written = max(forms, key=len)
+    written = _pairs(text, _COMMA_PAIR) if _ADDR_WITH_A_PORT.search(text) else max(forms, key=len)
     options = {name: _unquote(value, has_backslashes=written is forms[1]) for name, value in written.items()}
     hosts = _first(options, _HOST_KEYS)
     account = _account_in(options)

@@ -46,6 +46,13 @@ def test_a_dependency_reads_the_values_under_its_alias(key, is_reported):
     assert ("value-ignored" in found.warnings) is is_reported
 
 
+@pytest.mark.parametrize(("key", "is_reported"), [("site.ini", False), ("side.ini", True)])
+def test_a_template_reads_a_key_with_a_dot_by_index(key, is_reported):
+    files = chart("site", app("site") + '# {{ index .Values "site.ini" }}\n')
+    found = verified(files | {"given.yaml": f"{key}: text"}, "site", "-f", "given.yaml")
+    assert ("value-ignored" in found.warnings) is is_reported
+
+
 @pytest.mark.parametrize("is_mounted", [True, False])
 def test_pods_wait_only_for_a_secret_that_is_mounted(is_mounted):
     pod = {"volumes": [{"name": "tls", "secret": {"secretName": "tls"}}]}
