@@ -98,7 +98,8 @@ class ServicePort:
 class Service:
     """A Kubernetes Service.
 
-    ``workloads`` are those that it selects. ``id`` may name a Service that an operator makes.
+    ``workloads`` are those that it selects, and Jobs only if there is no other. ``id`` may name a Service
+    that an operator makes.
     ``selects_one_pod``: of a StatefulSet with several, so it has no endpoint while that pod is replaced.
     ``outside_names``: the hosts outside the cluster that it stands for, if sim has supplied it.
     """

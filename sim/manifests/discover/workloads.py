@@ -92,6 +92,8 @@ def read_services(objects: Objects, workloads: Sequence[Workload]) -> Iterator[S
         else:
             candidates = min((labelled[known.created_in, *label] for label in wanted.items()), key=len, default=[])
         selected = tuple(candidate for candidate in candidates if wanted.items() <= candidate.labels.items())
+        # Charts give their Jobs the application's labels, but it is the application that the Service is for.
+        selected = tuple(workload for workload in selected if not workload.runs_to_completion) or selected
         yield Service(
             id=known,
             type=str(spec.get("type") or "ClusterIP"),

@@ -70,3 +70,11 @@ def test_a_password_comes_from_a_secret_beside_the_service():
     assert values_from_secrets(_journey("http://web/{secret.admin/pass.txt}"), shop) == {"secret.admin/pass.txt": "s3"}
     with pytest.raises(RigError, match="key typo of Secret shop/admin"):
         values_from_secrets(_journey("http://web/{secret.admin/typo}"), shop)
+
+
+def test_a_job_with_the_applications_labels_is_no_entry():
+    template = {"metadata": deployment("web")["spec"]["template"]["metadata"], "spec": {"containers": [{"name": "a"}]}}
+    job = made("Job", "migrate", spec={"template": template}) | {"apiVersion": "batch/v1"}
+    journey = _journey("http://web.shop/")
+    assert _names(path_of(journey, inventory_of(job, deployment("web"), service("web", 80))).entries) == {"web"}
+    assert _names(path_of(journey, inventory_of(job, service("web", 80))).entries) == {"migrate"}
