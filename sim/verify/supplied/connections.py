@@ -16,7 +16,16 @@ from sim.servers.discovered.store import Store
 from sim.servers.stores import STORES
 from sim.support.settings.supply_settings import ServerSettings
 from sim.verify.supplied.by_convention import ConventionReader, FoundAddress, addressed, configuration_of
-from sim.verify.supplied.guessing import MANAGED, Clues, KindGuess, guess_kind, store_named, stores_for_purpose
+from sim.verify.supplied.configuration_files import with_settings_of_files
+from sim.verify.supplied.guessing import (
+    MANAGED,
+    Clues,
+    KindGuess,
+    guess_kind,
+    names_something_else,
+    store_named,
+    stores_for_purpose,
+)
 from sim.verify.supplied.names import ConnectionPart, plain_name, read_name, words_of
 
 _COMMENT = re.compile(r"^[ \t]*(?:#|//|;).*", re.MULTILINE)
@@ -33,6 +42,7 @@ _SCHEMES_OF_ANY_KIND = frozenset({"", "tcp", "tls", "ssl", "ecto"})
 _MEANS_TLS = frozenset({"true", "1", "yes", "on", "tls", "ssl", "rediss", "amqps"})
 _NO_PASSWORD = frozenset({"null", "(null)"})
 """Laravel's words for it."""
+_FOR_KEEPING_DATA = frozenset({"STORE", "STORAGE", "PERSISTENCE", "CONNECTION", "SQLALCHEMY"})
 _MAY_NAME_A_HOST = re.compile(r"([A-Z0-9]+)_(?:IP|SERVICE)$")
 _IMPLIED_HOST = "SIM_SUPPLIED_FOR"
 """No program reads it. It shows which server a container needs whose manifest names none."""
@@ -121,6 +131,8 @@ class ConnectionFinder:
         for workload in self.inventory.workloads:
             for container in workload.containers if workload.id.kind != "CronJob" else ():
                 yield from filter(None, self._of_container(workload, container))
+                for configured in with_settings_of_files(container):
+                    yield from self._of_a_file(workload, container, configured)
 
     def _of_container(self, workload: Workload, container: Container) -> Iterator[OutsideConnection | None]:
         reader = ConventionReader(container, self.settings, self.is_open)
@@ -144,6 +156,26 @@ class ConnectionFinder:
         for found in filter(reader.is_used, conventional):
             yield self._by_convention(workload, container, found)
 
+    def _of_a_file(
+        self, workload: Workload, container: Container, configured: Container
+    ) -> Iterator[OutsideConnection]:
+        """A file has many hosts, so only one with a domain counts, and only if its kind is certain."""
+        reader = ConventionReader(configured, self.settings, self.is_open)
+        for name, value in configured.variables.items():
+            if read_name(name).role is not ConnectionPart.HOST:
+                continue
+            if conventional := reader.in_variable(name):
+                # One that keeps data needs its buckets or topics, which are read from the variables alone.
+                usable = (found for found in conventional if reader.is_used(found) and found.store.ledger is None)
+                connections = [self._by_convention(workload, container, found) for found in usable]
+            else:
+                parts = {ConnectionPart.HOST: value}
+                addresses = plain_addresses(text_of(value))
+                connections = [self._connection(workload, configured, name, parts, each) for each in addresses]
+            for connection in filter(None, connections):
+                if "." in connection.address.host and not connection.kind_is_guess:
+                    yield replace(connection, container=container, variable="")
+
     def _by_convention(self, workload: Workload, container: Container, found: FoundAddress) -> OutsideConnection | None:
         """None in a server of that kind, whose variables have its own addresses and buckets."""
         own = (server.store for server in self.inventory.servers if server.container is container)
@@ -162,8 +194,8 @@ class ConnectionFinder:
     def _addresses_in(self, variable: str, value: Value) -> Iterator[tuple[ConnectionPart, Address]]:
         name, text = read_name(variable), text_of(value)
         role = name.role if name.prefix else None  # HOST and URL alone are a program's own
-        if variable in self.settings and role is not ConnectionPart.URL:
-            role = ConnectionPart.HOST
+        if variable in self.settings:
+            role = ConnectionPart.URL if name.role is ConnectionPart.URL else ConnectionPart.HOST
         if self.is_open(value):
             yield from [(role, Address(""))] if role in {ConnectionPart.URL, ConnectionPart.HOST} else ()
         elif addresses := addresses_in(text):
@@ -200,6 +232,8 @@ class ConnectionFinder:
             ],
         )
         guess = self._kind_of(variable, address, clues)
+        if guess is None and ConnectionPart.URL in parts and self.is_open(source):
+            guess = _kind_by_origin(source, clues)
         if guess is None:
             return None
         password = text_of(beside.get(ConnectionPart.PASSWORD))
@@ -232,6 +266,19 @@ class ConnectionFinder:
         own = (text for each in workload.containers for text in (*each.variables, each.image, each.command_line))
         servers = self.inventory.servers
         return [*own, *(server.software for server in servers if server.workload.namespace == workload.namespace)]
+
+
+def _kind_by_origin(url: Value, clues: Clues) -> KindGuess | None:
+    """For a URL whose variable says nothing: its key may be ``dsn``, or its Secret ``tracking-db``."""
+    if url.source is None or names_something_else(clues.prefix):
+        return None
+    of_key = read_name(url.key).prefix
+    if guess := guess_kind(replace(clues, prefix=of_key)):
+        return guess
+    # One Secret may have all of an application's URLs, whatever its name.
+    if of_key and _FOR_KEEPING_DATA.isdisjoint(clues.prefix):
+        return None
+    return guess_kind(replace(clues, prefix=words_of(url.source.name)))
 
 
 def _has_another_meaning(variable: str, container: Container) -> bool:

@@ -17,7 +17,7 @@ MOST_COMMON_DATABASE = "postgresql"
 _SOMETHING_ELSE = re.compile(
     r"COSMOS(?:DB)?|DYNAMO(?:DB)?|MSSQL|SQLSERVER|SQLSRV|WINDOWS|ORACLE|SQLITE3?|H2|CASSANDRA"
     r"|CLICKHOUSE|ELASTIC(?:SEARCH)?|OPENSEARCH|INFLUX(?:DB)?|NEO4J|COUCH(?:DB)?|NATS|MQTT|ACTIVEMQ|SQS"
-    r"|MEMCACHED?|LDAP|S3"
+    r"|MEMCACHED?|LDAP|S3|SENTRY|GLITCHTIP|UPTRACE"
 )
 _OTHER_INTERFACE = frozenset({"SENTINEL", "SENTINELS", "MANAGEMENT", "EXPORTER", "METRICS", "HTTP", "API", "UI"})
 _NOT_GUESSED = {name.upper(): store.port for name, store in STORES.items() if name not in _GUESSED}
@@ -68,18 +68,18 @@ def stores_for_purpose(words: Collection[str]) -> list[Store]:
 def guess_kind(clues: Clues) -> KindGuess | None:
     """None for what is no server, or one of a kind that sim does not supply or does not guess."""
     driver, prefix = words_of(clues.driver), list(clues.prefix)
-    if _names_something_else(driver + prefix) or _OTHER_INTERFACE.intersection(prefix) or clues.port in _OTHER_PORTS:
+    if names_something_else(driver + prefix) or _OTHER_INTERFACE.intersection(prefix) or clues.port in _OTHER_PORTS:
         return None
     by_port = next((STORES[name] for name in _GUESSED if STORES[name].port == clues.port), None)
     host = words_of(clues.host)
     suited = stores_for_purpose(prefix)
     named = store_named(driver) or store_named(prefix)
-    if named is None and _names_something_else(host):
+    if named is None and names_something_else(host):
         return None
     if store := named or store_named(host) or by_port:
         return KindGuess(store)
     source = words_of(clues.source)
-    if not suited or _names_something_else(source):
+    if not suited or names_something_else(source):
         return None
     if store := store_named(source):
         return KindGuess(store)
@@ -95,6 +95,6 @@ def _may_be_meant(store: Store, suited: Sequence[Store], clues: Clues) -> bool:
     return store.is_database == suited[0].is_database
 
 
-def _names_something_else(words: Iterable[str]) -> bool:
+def names_something_else(words: Iterable[str]) -> bool:
     others = (word for word in words if word in _NOT_GUESSED or _SOMETHING_ELSE.fullmatch(word))
     return any(store_named([word]) is None for word in others)

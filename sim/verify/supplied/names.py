@@ -52,6 +52,8 @@ def read_name(name: str) -> Name:
     if entry := DOTNET_CONNECTION.search(joined):
         words = words_of(joined[entry.end() :])
         return Name(ConnectionPart.URL, (*words, "DB") if "DEFAULT" in words else tuple(words))
+    if joined == "DSN":  # unlike URL alone, it is never the program's own address
+        return Name(ConnectionPart.URL, ("DB",))
     for role in ConnectionPart:
         if ending := re.search(f"(?:^|_)(?:{role})$", joined):
             prefix = tuple(words_of(joined[: ending.start()]))
