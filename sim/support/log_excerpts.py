@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 _FRAME = re.compile(r'\s+(at |from |File "|\.\.\. \d+ |/\S+:\d+)|#\d+ |\s*[\^~]+$')
+_PYTHON_FRAME = re.compile(r'\s+File "')
 _ERROR = re.compile(
     r"(?<![\w/.-])(?i:error|fatal|panic|emerg|critical|exception|failed|invalid|denied|refused"
     r"|cannot|could not|unable to)"
@@ -49,7 +50,7 @@ def significant_lines(log: str, most: int = 4) -> list[str]:
     A program that goes on running buries its exception under the frames, and then under its access log.
     """
     written = [line for line in log.splitlines() if line.strip()]
-    lines = [line for line in written if not _FRAME.match(line)] or written
+    lines = _without_frames(written) or written
     errors = error_lines(log)
     end = lines[-most:]
     if errors and errors[-1] not in end:
@@ -57,12 +58,34 @@ def significant_lines(log: str, most: int = 4) -> list[str]:
     return end
 
 
+def _without_frames(lines: list[str]) -> list[str]:
+    """Python quotes the source below each frame, and indents it further."""
+    kept = []
+    frame_indent = None
+    for line in lines:
+        indent = len(line) - len(line.lstrip())
+        if _PYTHON_FRAME.match(line):
+            frame_indent = indent
+        elif frame_indent is None or indent <= frame_indent:
+            frame_indent = None
+            kept += [] if _FRAME.match(line) else [line]
+    return kept
+
+
 def shortened(text: str, length: int) -> str:
     """Returns the text's end, led by the beginning of its last error if the cut would take that."""
     errors = error_lines(text) if len(text) > length and "\n" in text else []
     if not errors or errors[-1] in text[-length:]:
-        return text[-length:]
-    return f"{errors[-1][: length // 2 - 1]}\n{text[-length // 2 :]}"
+        return _end_of(text, length)
+    return f"{errors[-1][: length // 2 - 1]}\n{_end_of(text, length // 2)}"
+
+
+def _end_of(text: str, length: int) -> str:
+    """Without the rest of a line that is cut, unless that is the last line or an error."""
+    end = text[-length:]
+    first, _, others = end.partition("\n")
+    is_cut = len(text) > length and text[-length - 1] != "\n"
+    return others if is_cut and others.strip() and not _ERROR.search(first) else end
 
 
 NETWORK_ERROR = re.compile(

@@ -157,6 +157,18 @@ def test_the_exception_is_quoted_and_not_its_frames_or_the_access_log() -> None:
     assert len(shortened(log, 200)) <= 200
 
 
+def test_pythons_source_lines_and_the_rest_of_a_cut_line_are_not_quoted() -> None:
+    frames = ['  File "/app/main.py", line 3, in run', "    return connect(*args)", "           ^^^^^^^^^^^^^^"] * 9
+    error = "ModuleNotFoundError: No module named 'psycopg'"
+    assert significant_lines("\n".join(["starting", *frames, error, "  see above"])) == [
+        "starting",
+        error,
+        "  see above",
+    ]
+    assert shortened("waiting for the database\nusage: serve", 20) == "usage: serve"
+    assert shortened("waiting for the database", 8) == "database"
+
+
 @pytest.mark.parametrize(("restarts", "is_definite"), [(3, True), (0, False)])
 def test_a_command_that_never_executes_is_a_crash_loop_like_any_other(restarts: int, *, is_definite: bool) -> None:
     ended = {
