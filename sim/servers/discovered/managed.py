@@ -73,6 +73,8 @@ class Setup:
     """That of an image which does not start as root. It gets the data directory."""
     web_port: int = 0
     """Where a developer can look at what the server has."""
+    renewal: str = ""
+    """A shell script that brings a running server up to date with ``files``, if only its first start reads them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,6 +120,11 @@ class Managed:
     loads_sql: bool = False
     lacks: Callable[[str], str] = lambda _client_settings: ""
     """What such a client needs that this server does not have."""
+
+
+def load_if_empty(client: str, counting_tables: str) -> str:
+    """For ``Setup.renewal``. ``client`` runs SQL in one database, and prints a number with ``counting_tables``."""
+    return f'[ "$({client} {counting_tables})" != 0 ] || {PRINT_DUMP} | {client} >/dev/null\n'
 
 
 def first_lacking(by_sign: Mapping[str, str], client_settings: str) -> str:

@@ -16,6 +16,7 @@ from sim.servers.discovered.managed import (
     Order,
     Setup,
     UrlChange,
+    load_if_empty,
 )
 
 _DATA_PATH = "/data"
@@ -24,12 +25,22 @@ _PSQL = f"psql -X -q -v ON_ERROR_STOP=1 --username {ADMINISTRATOR}"
 _VERIFYING_JDBC = r"jdbc:postgresql:(?!.*ssl(?:rootcert|factory)).*[?&](?:sslmode=verify-|ssl=true)\S*"
 _CHALLENGED = "sim_challenged"
 # The server rejects a key that others may read.
-_SETTINGS = f"""\
+_COPY_KEY_PAIR = f"""\
 cat {CERTIFICATE_FILE} >"$PGDATA/server.crt"
 (umask 077 && cat {KEY_FILE} >"$PGDATA/server.key")
+"""
+_SETTINGS = f"""\
+{_COPY_KEY_PAIR}\
 sed -i '1i host all +{_CHALLENGED} all scram-sha-256' "$PGDATA/pg_hba.conf"
 printf '%s\\n' 'ssl = on' 'max_connections = 1000' >>"$PGDATA/postgresql.conf"
 """
+_ACCOUNTS_FILE = f"{INIT_SCRIPTS}/1-accounts.sql"
+# Without ON_ERROR_STOP, it goes on after each role and database that exists.
+_RENEWAL = f"""\
+{_COPY_KEY_PAIR}\
+psql -X -q --username {ADMINISTRATOR} --file {_ACCOUNTS_FILE} --command 'SELECT pg_reload_conf()' >/dev/null 2>&1
+"""
+_COUNT_TABLES = "SELECT count(*) FROM pg_stat_user_tables"
 
 
 def _quoted(name: str) -> str:
@@ -47,17 +58,19 @@ def _setup(order: Order) -> Setup:
         password = account.password.replace("'", "''")
         statements.append(f"ALTER ROLE {_quoted(account.user)} PASSWORD '{password}';")
         statements.append(f"GRANT {_CHALLENGED} TO {_quoted(account.user)};")
-    files = {f"{INIT_SCRIPTS}/1-accounts.sql": "\n".join(statements), f"{INIT_SCRIPTS}/2-settings.sh": _SETTINGS}
+    files = {_ACCOUNTS_FILE: "\n".join(statements), f"{INIT_SCRIPTS}/2-settings.sh": _SETTINGS}
+    renewal = _RENEWAL
     if order.has_dump:
-        loads = (f"{PRINT_DUMP} | PGDATABASE={shlex.quote(name)} {_PSQL} >/dev/null\n" for name in databases)
-        files[f"{INIT_SCRIPTS}/3-load.sh"] = "".join(loads)
+        clients = [f"PGDATABASE={shlex.quote(name)} {_PSQL}" for name in databases]
+        files[f"{INIT_SCRIPTS}/3-load.sh"] = "".join(f"{PRINT_DUMP} | {client} >/dev/null\n" for client in clients)
+        renewal += "".join(load_if_empty(client, f"-At --command '{_COUNT_TABLES}'") for client in clients)
     variables = {
         "PGDATA": f"{_DATA_PATH}/cluster",
         "POSTGRES_USER": ADMINISTRATOR,
         "POSTGRES_PASSWORD": order.administrators_password,
         "POSTGRES_HOST_AUTH_METHOD": "trust",
     }
-    return Setup(variables, files=files)
+    return Setup(variables, files=files, renewal=renewal)
 
 
 MANAGED = Managed(

@@ -91,6 +91,8 @@ class Deployed:
     """For each workload that an operator has created, the workloads of that operator."""
     stopwatch: Stopwatch = field(default_factory=Stopwatch)
     nodes: SharedNodes = field(default_factory=SharedNodes)
+    not_updated: Collection[ObjectId] = ()
+    """Those whose new pods did not start on a kept cluster. What their old pods do says nothing about this version."""
     started_s: float = 0.0
     """When the last workload became Ready."""
     replication: Replication = field(init=False)
@@ -131,7 +133,9 @@ class Deployed:
         return [
             workload
             for workload in self.workloads
-            if not workload.runs_to_completion and self.view.is_complete(workload)
+            if not workload.runs_to_completion
+            and workload.id not in self.not_updated
+            and self.view.is_complete(workload)
         ]
 
     def real_servers(self) -> list[Server]:

@@ -18,6 +18,7 @@ from sim.cluster.probing.own_pods import ROLE
 from sim.cluster.resources import CLAIMS, NETWORK_POLICIES, PODS, Object, Resource, name_of, namespace_of, uid_of
 from sim.errors import Refused
 from sim.manifests.discover.model import Workload
+from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.updates import HOLD_DATA, immutable_changes, is_made_anew, merge_patch
 from sim.support.object_id import ObjectId
@@ -190,7 +191,7 @@ class Earlier:
         except Refused as error:
             if error.code not in {NOT_FOUND, _INVALID} or self._holds_data(previous):
                 raise
-            is_immutable = error.code == _INVALID and not is_made_anew(wanted)
+            is_immutable = error.code == _INVALID and not is_made_anew(wanted) and not is_supplied(object_id)
         fields = " and ".join(immutable_changes(object_id.kind, previous, wanted)) or "an immutable field"
         why = f"a change of {fields} is rejected, in production too" if is_immutable else ""
         return self._replace(object_id, wanted, create, why)

@@ -29,6 +29,7 @@ from sim.verify.deployment.applying import AdaptedManifests
 from sim.verify.deployment.inspection import PortFinder
 from sim.verify.deployment.install_order import stages_of
 from sim.verify.deployment.operators.starting import Operators
+from sim.verify.deployment.renewal import renew
 from sim.verify.deployment.service_ports import may_listen_soon
 from sim.verify.deployment.start_record import start_of, with_surroundings
 from sim.verify.events.start import ClusterUsed
@@ -145,6 +146,11 @@ class Startup:
             return
         for workload_id, cause in causes.items():
             manifests.require_admission(workload_id, cause.message)
+        platform.not_updated = {
+            workload.id
+            for workload in platform.workloads
+            if workload.id in causes and manifests.earlier and rollout.has_old_pods(platform.view.controller(workload))
+        }
         if self.context.options.allows(Activity.LEDGERS):
             self._read_secrets()
         platform.started_s = max(self._ready_s.values(), default=0.0)
@@ -193,6 +199,9 @@ class Startup:
         platform = self.platform
         self.manifests.require_one_interface(workload)
         if self._runs_present_version(workload) and self._ports.is_listening(platform, workload):
+            earlier = self.manifests.earlier
+            if workload.id not in self._ready_s and earlier and earlier.had(workload):
+                renew(platform, workload)
             self._ready_s.setdefault(workload.id, platform.recorder.clock.now_s())
             return self._has_outlasted_its_start(workload)
         return False

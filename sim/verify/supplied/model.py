@@ -33,5 +33,7 @@ class Supplies:
     """By image, those of the supplied servers."""
     entry_of: Mapping[ObjectId, str] = field(default_factory=dict)
     """Each described server's name in ``supply.servers``."""
+    renewals: Mapping[ObjectId, str] = field(default_factory=dict, repr=False)
+    """By server, the script that adds to it what its setup has got since its first start."""
     compose_service_for: Callable[[str, str, int], str] = lambda _host, _variable, _port: ""
     """Returns the Compose service that seems to stand for a host outside, or nothing."""

@@ -71,24 +71,29 @@ class SuppliedServer:
         name = MANAGED[store.name].software or store.title
         return name if self.version == "latest" else f"{name} {self.version}"
 
-    def objects(self) -> list[Object]:
-        """Raises BadInput for a dump that cannot be loaded."""
-        parts = self._dump_parts()
-        challenged = [each.address.account for each in self.outside.connections if _insists_on_scram(each)]
-        settings = [each.settings for each in self.outside.connections]
-        hosts = list(dict.fromkeys((*self.outside.hosts, self.host)))
-        order = Order(
-            self.outside.accounts,
+    @property
+    def renewal(self) -> str:
+        """See :attr:`.Setup.renewal`."""
+        return MANAGED[self.outside.store.name].setup(self._order()).renewal
+
+    def _order(self) -> Order:
+        outside = self.outside
+        return Order(
+            outside.accounts,
             generated_password(),
             self.version,
-            bool(parts),
-            challenged,
-            self.host,
-            settings,
-            hosts,
+            has_dump=bool(outside.settings and outside.settings.load),
+            challenged=[each.address.account for each in outside.connections if _insists_on_scram(each)],
+            host=self.host,
+            client_settings=[each.settings for each in outside.connections],
+            hosts=list(dict.fromkeys((*outside.hosts, self.host))),
         )
+
+    def objects(self) -> list[Object]:
+        """Raises BadInput for a dump that cannot be loaded."""
+        parts, order = self._dump_parts(), self._order()
         setup = MANAGED[self.outside.store.name].setup(order)
-        pair = issue(*hosts)
+        pair = issue(*order.hosts)
         tls = {AUTHORITY_FILE: authority_certificate(), CERTIFICATE_FILE: pair.certificate, KEY_FILE: pair.key}
         if any(PEM_FILE in text for text in (*setup.arguments, *setup.files.values())):
             tls[PEM_FILE] = _in_one_file(pair)

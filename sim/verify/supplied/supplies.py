@@ -112,6 +112,7 @@ def supplies_for(unit: Unit, settings: SupplySettings) -> Supplies:
         unused=dict(_unused_entries(settings, drafts, servers, described)),
         builds={built_image(each): each.part.build for each in described if each.part and each.part.build},
         entry_of={server.id: server.keys[0] for server in described if server.keys},
+        renewals={server.id: server.renewal for server in servers},
         compose_service_for=likely.of_host,
     )
 

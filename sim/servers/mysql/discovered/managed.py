@@ -15,6 +15,7 @@ from sim.servers.discovered.managed import (
     Managed,
     Order,
     Setup,
+    load_if_empty,
 )
 from sim.servers.mysql.startup import DATA_PATH
 
@@ -23,6 +24,9 @@ _PRIVILEGES = (
     "CREATE VIEW, SHOW VIEW, CREATE ROUTINE, ALTER ROUTINE, EXECUTE, EVENT, TRIGGER, PROCESS, RELOAD, SHOW DATABASES, "
     "CREATE USER"
 )
+_ACCOUNTS_FILE = f"{INIT_SCRIPTS}/1-accounts.sql"
+_CLIENT = f'MYSQL_PWD="$MYSQL_PASSWORD" "$(command -v mariadb || echo mysql)" --host=127.0.0.1 --user={ADMINISTRATOR}'
+_COUNT_TABLES = "SELECT count(*) FROM information_schema.tables WHERE table_schema = database()"
 
 
 def _literal(text: str) -> str:
@@ -38,14 +42,22 @@ def _setup(order: Order) -> Setup:
     statements = [f"GRANT ALL ON *.* TO {ADMINISTRATOR}@'%' WITH GRANT OPTION;"]
     statements += (f"CREATE DATABASE IF NOT EXISTS {_identifier(name)};" for name in databases)
     # Of two passwords for one user the first holds, and an empty one only if there is no other.
+    passwords: dict[str, str] = {}
     for account in sorted(order.accounts, key=lambda account: not account.password):
-        user = f"{_literal(account.user)}@'%'"
-        statements.append(f"CREATE USER IF NOT EXISTS {user} IDENTIFIED BY {_literal(account.password)};")
+        passwords.setdefault(account.user, account.password)
+    for name, password in passwords.items():
+        user = f"{_literal(name)}@'%'"
+        statements.append(f"CREATE USER IF NOT EXISTS {user} IDENTIFIED BY {_literal(password)};")
+        if name != ADMINISTRATOR:
+            statements.append(f"ALTER USER {user} IDENTIFIED BY {_literal(password)};")
         statements.append(f"GRANT {_PRIVILEGES} ON *.* TO {user} WITH GRANT OPTION;")
-    files = {f"{INIT_SCRIPTS}/1-accounts.sql": "\n".join(statements)}
+    files = {_ACCOUNTS_FILE: "\n".join(statements)}
+    renewal = f"{_CLIENT} <{_ACCOUNTS_FILE}\n"
     if order.has_dump:
         options = [f"--database={shlex.quote(name)}" for name in databases] or [""]
         files[f"{INIT_SCRIPTS}/2-load.sh"] = "".join(f"{PRINT_DUMP} | docker_process_sql {each}\n" for each in options)
+        clients = (f"{_CLIENT} {option}" for option in options if option)
+        renewal += "".join(load_if_empty(client, f"-N --execute '{_COUNT_TABLES}'") for client in clients)
     variables = {
         "MYSQL_ROOT_HOST": "localhost",  # an application may call its own account root
         "MYSQL_ROOT_PASSWORD": order.administrators_password,
@@ -55,7 +67,7 @@ def _setup(order: Order) -> Setup:
     }
     tls = (f"--ssl-ca={AUTHORITY_FILE}", f"--ssl-cert={CERTIFICATE_FILE}", f"--ssl-key={KEY_FILE}")
     # With a binary log, only SUPER may create a trigger.
-    return Setup(variables, ("--max-connections=1000", "--skip-log-bin", *tls), files)
+    return Setup(variables, ("--max-connections=1000", "--skip-log-bin", *tls), files, renewal=renewal)
 
 
 MANAGED = Managed(

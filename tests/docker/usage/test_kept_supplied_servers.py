@@ -1,0 +1,100 @@
+"""A further attempt on a kept cluster: its supplied servers follow the edit, and old pods are not taken for new."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.docker.kept import SIM, removed_afterwards
+from tests.docker.programs.client_manifests import READY, web, write_manifests
+
+_STACK = "renewed"
+_ASK_MYSQL = """\
+import os, pymysql, sys, urllib.parse
+url = urllib.parse.urlsplit(os.environ["SHOP_URL"])
+account = {"user": url.username, "password": url.password, "database": sys.argv[1]}
+cursor = pymysql.connect(host=url.hostname, autocommit=True, **account).cursor()
+cursor.execute(sys.argv[2])
+print(cursor.fetchall())
+"""
+_SHAKE_HANDS_WITH_POSTGRESQL = """\
+import socket, ssl, struct, sys
+plain = socket.create_connection((sys.argv[1], 5432), 5)
+plain.sendall(struct.pack(">ii", 8, 80877103))
+plain.recv(1)
+ssl.create_default_context().wrap_socket(plain, server_hostname=sys.argv[1])
+"""
+
+
+def _sim(*words: str, exit_code: int = 0) -> str:
+    done = subprocess.run([*SIM, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    assert done.returncode == exit_code, done.stdout + done.stderr
+    assert "may lack accounts" not in done.stdout + done.stderr
+    return done.stdout.strip()
+
+
+def _in_web(program: str, *arguments: str) -> str:
+    return _sim("shell", "web", "--", "python3", "-c", program, *arguments)
+
+
+def _in_postgresql(user: str, database: str, statement: str) -> str:
+    return _sim("shell", "supplied-postgresql", "--", "psql", "-At", "-U", user, "-d", database, "-c", statement)
+
+
+def _write(login: str, place: str, container: dict | None = None) -> None:
+    uses = {
+        "SHOP_URL": f"mysql://{login}@shop.example.com/{place}",
+        "BOOKS_URL": f"postgresql://{login}@{place}.example.org/{place}",
+    }
+    write_manifests(Path(), web("web", "", READY | (container or {}), grace_s=1, uses=uses), "calling_program.py")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    folder = tmp_path_factory.mktemp("renewed")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.chdir(folder)
+        patch.setenv("XDG_STATE_HOME", str(folder / "state"))
+        patch.setenv("SIM_STACK", _STACK)
+        _write("till:first-pass", "first")
+        with removed_afterwards(_STACK):
+            _sim("up", "all.yaml")
+            yield
+
+
+def test_new_accounts_hosts_and_tables_arrive_and_the_rows_stay() -> None:
+    _in_web(_ASK_MYSQL, "first", "CREATE TABLE own AS SELECT 7 AS id")
+    _in_postgresql("till", "first", "CREATE TABLE own AS SELECT 7 AS id")
+    Path("schema.sql").write_text("CREATE TABLE loaded (id int); INSERT INTO loaded VALUES (1);")
+    Path("sim.toml").write_text(
+        "".join(f'supply.servers.{each}_URL.load = "schema.sql"\n' for each in ("SHOP", "BOOKS"))
+    )
+    _write("till:second-pass", "second")
+
+    for _ in range(2):
+        _sim("up", "all.yaml")
+
+    _in_web(_SHAKE_HANDS_WITH_POSTGRESQL, "second.example.org")
+    assert [_in_postgresql("till", *asked) for asked in (("first", "TABLE own"), ("second", "TABLE loaded"))] == [
+        "7",
+        "1",
+    ]
+    assert _in_web(_ASK_MYSQL, "second", "SELECT * FROM first.own, loaded") == "((7, 1),)"
+
+
+def test_the_old_pods_of_a_workload_that_does_not_start_get_no_journey() -> None:
+    with Path("sim.toml").open("a") as settings:
+        settings.write(
+            '[[journeys]]\nname = "order"\nwrite = {url = "http://web.default:8080/", json = {id = "{id}"}}\n'
+        )
+    _write("till:second-pass", "second", {"command": ["python3", "-c", "print('broken build'); exit(1)"]})
+    options = ("--stack", _STACK, "--steps", "3,5", "--drills", "none", "--no-topology", "--json")
+
+    done = subprocess.run([*SIM, "verify", "all.yaml", *options], capture_output=True, text=True, check=False)
+
+    messages = [result["message"] for result in json.loads(done.stdout)["results"] if "journey" in result["rule"]]
+    assert messages == ["The journey order was not checked: web is not running."], done.stderr
