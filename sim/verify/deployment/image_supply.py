@@ -23,6 +23,8 @@ from sim.history import Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.servers.discovered.container import parse_image
 from sim.servers.stores import STORES
+from sim.support.redaction import GATE
+from sim.support.wording import Notice
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.context import Verification
 from sim.verify.deployment.adaptations import Supply
@@ -274,4 +276,8 @@ class _ImageFetcher:
             why, evidence = f"{error.filename}: {error.strerror}", ""
         except ImageUnavailableError as error:
             why, evidence = error.reason, error.evidence
+        last_words = "".join(f": {line}" for line in evidence.splitlines()[-1:])
+        self.say(
+            Notice(GATE.redact(f"warning: {name} was not built: {why}{last_words}"))
+        )  # the report comes minutes later
         return _Obtained(why_not=f"it was not built: {why}", option="--image", evidence=evidence, build_failed=True)

@@ -45,5 +45,7 @@ def supplied_sentence(rows: Sequence[SuppliedRow]) -> str:
     parts = []
     for kind, count in Counter(row.kind for row in rows).items():
         unused = sum(row.used_by == () for row in rows) if kind == SERVER else 0
-        parts.append(counted(count, _ABBREVIATIONS.get(kind, kind)) + (f" ({unused} unused)" if unused else ""))
+        parts.append(
+            counted(count, _ABBREVIATIONS.get(kind, kind)) + (f" ({unused} not seen in use)" if unused else "")
+        )
     return f"Supplied: {', '.join(parts)}." if parts else ""

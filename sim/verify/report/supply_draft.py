@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from sim.history import Observation
+from sim.manifests.discover.connections.ingress_routes import ingress_routes
 from sim.manifests.discover.inventory import Inventory
 from sim.report.groups import short_name
 from sim.servers.stores import STORES
@@ -30,7 +31,13 @@ def settling_lines(observations: Sequence[Observation], inventory: Inventory) ->
     failed = [start for start in starts if start.target in on_guesses]
     log = "\n".join(f"{start.cause.log}\n{start.cause.evidence}" for start in failed if start.cause).lower()
     guesses = [guess for start in failed for guess in start.guesses]
-    lines = [line for server, events in missing.items() for line in _missing_lines(server, events)]
+    own_hosts = {route.rule.host for route in ingress_routes(inventory)} if missing else set()
+    lines: list[str] = []
+    for server, events in missing.items():
+        if server not in own_hosts:
+            lines += _missing_lines(server, events)
+        elif any(event.target == start.target for event in events for start in failed):
+            lines.append(f"# {printable_text(server)} is a route of these manifests. Here, pods must call its Service.")
     for guess in {guess.server: guess for guess in guesses if guess.server and guess.server not in missing}.values():
         lines += _server_lines(guess, log)
     for holder in dict.fromkeys(guess.holder for guess in guesses if guess.holder):

@@ -118,5 +118,5 @@ def test_what_comes_from_outside_is_supplied_and_a_typo_is_not(tmp_path: Path) -
         "supplied-rabbitmq": ["queued"],
         "supplied-postgresql": [],
     }
-    assert "Supplied: 4 servers (1 unused), 4 Secrets, 1 node pool." in report["summary"]
+    assert "Supplied: 4 servers (1 not seen in use), 4 Secrets, 1 node pool." in report["summary"]
     assert tomllib.loads((folder / "supply.toml").read_text()) == {"supply": {"values": {"vendor": {}}}}

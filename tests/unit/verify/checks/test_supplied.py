@@ -26,6 +26,7 @@ from tests.unit.samples.verifications.verify_live_sample import (
     deployment,
     env,
     inventory_of,
+    made,
     outcomes,
     seen,
     service,
@@ -138,6 +139,16 @@ def test_a_withheld_host_is_no_pass():
     assert step_status(step_3(start(WEB)), strict=False) is Status.PASS
 
 
+@pytest.mark.parametrize(("host", "tables"), [("shop.example.com", {}), ("api.example.com", {"answers": []})])
+def test_the_draft_puts_no_stub_in_the_place_of_the_deployments_own_route(host, tables):
+    backend = {"service": {"name": "web", "port": {"number": 80}}}
+    rule = {"host": "shop.example.com", "http": {"paths": [{"path": "/", "pathType": "Prefix", "backend": backend}]}}
+    ingress = made("Ingress", "web", spec={"rules": [rule]}) | {"apiVersion": "networking.k8s.io/v1"}
+    inventory = inventory_of(deployment("web"), service("web", 80), ingress)
+    draft = settling_lines([seen(ops.MISSING, WEB, ok=False, part="starts", server=host)], inventory)
+    assert tomllib.loads(draft) == ({"supply": {"servers": {host: tables}}} if tables else {})
+
+
 def test_a_supplied_server_is_no_evidence_and_its_failure_is_sims():
     assert step_status(step_3(start(SERVER)), strict=False) is Status.UNKNOWN
     failure, _ = step_3(start(SERVER, "CrashLoopBackOff"), start(WEB))
@@ -171,9 +182,9 @@ def journey_into(store):
     ("observations", "sentence"),
     [
         ([seen(ops.CONNECTED, WEB, part="survives", server=subject(SERVER))], "Supplied: 1 server."),
-        ([seen(ops.DEPENDS, WEB, part="survives", on=[subject(SERVER)])], "Supplied: 1 server (1 unused)."),
+        ([seen(ops.DEPENDS, WEB, part="survives", on=[subject(SERVER)])], "Supplied: 1 server (1 not seen in use)."),
         ([journey_into(SERVER)], "Supplied: 1 server."),
-        ([journey_into(WEB)], "Supplied: 1 server (1 unused)."),
+        ([journey_into(WEB)], "Supplied: 1 server (1 not seen in use)."),
     ],
 )
 def test_a_server_counts_as_used_only_if_an_application_was_seen_there(observations, sentence):
