@@ -92,9 +92,10 @@ def test_the_old_pods_of_a_workload_that_does_not_start_get_no_journey() -> None
             '[[journeys]]\nname = "order"\nwrite = {url = "http://web.default:8080/", json = {id = "{id}"}}\n'
         )
     _write("till:second-pass", "second", {"command": ["python3", "-c", "print('broken build'); exit(1)"]})
-    options = ("--stack", _STACK, "--steps", "3,5", "--drills", "none", "--no-topology", "--json")
+    options = ("--stack", _STACK, "--steps", "3,5", "--drills", "none", "--no-topology", "--json", "--yes")
 
     done = subprocess.run([*SIM, "verify", "all.yaml", *options], capture_output=True, text=True, check=False)
 
+    assert done.stdout, done.stderr
     messages = [result["message"] for result in json.loads(done.stdout)["results"] if "journey" in result["rule"]]
     assert messages == ["The journey order was not checked: web is not running."], done.stderr
