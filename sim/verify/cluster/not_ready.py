@@ -123,11 +123,25 @@ def _pod_causes(pod: Object, warnings: Sequence[Object]) -> Iterator[NotReadyCau
     probe = next((event["message"] for event in warnings if event["reason"] == "Unhealthy"), "")
     for container in container_statuses(pod).values():
         if not container["ready"]:
-            yield from _container_causes(name, container, probe, has_failed=status.get("phase") == "Failed")
+            before_end = _liveness_failure_behind(container, warnings) or probe
+            yield from _container_causes(name, container, probe, before_end, has_failed=status.get("phase") == "Failed")
     yield NotReadyCause("NotReady", f"the pod is {status.get('phase', 'Pending')}", pod=name)
 
 
-def _container_causes(pod: str, container: Object, probe: str, *, has_failed: bool) -> Iterator[NotReadyCause]:
+def _liveness_failure_behind(container: Object, warnings: Sequence[Object]) -> str:
+    """The message of a liveness probe that has failed in its last run. Later failures of other probes bury it."""
+    ended = container["state"].get("terminated") or container.get("lastState", {}).get("terminated") or {}
+    for event in warnings if ended.get("startedAt") else ():
+        is_own = event["involvedObject"].get("fieldPath", "").endswith(f"{{{container['name']}}}")
+        is_of_that_run = (event.get("lastTimestamp") or "") >= ended["startedAt"]
+        if is_own and is_of_that_run and event["message"].startswith("Liveness"):
+            return str(event["message"])
+    return ""
+
+
+def _container_causes(
+    pod: str, container: Object, probe: str, probe_before_end: str, *, has_failed: bool
+) -> Iterator[NotReadyCause]:
     """The causes in a container's status. ``probe`` is the message of the pod's latest failed probe."""
     state, name = container["state"], container["name"]
     waiting = state.get("waiting", {})
@@ -135,7 +149,7 @@ def _container_causes(pod: str, container: Object, probe: str, *, has_failed: bo
         yield NotReadyCause(waiting["reason"], waiting.get("message", ""), seen_at_s=math.inf, pod=pod, container=name)
     ended = state.get("terminated") or container.get("lastState", {}).get("terminated")
     if ended and _is_a_crash(container, ended, probe):
-        yield _crash_cause(pod, container, ended, probe, has_failed=has_failed)
+        yield _crash_cause(pod, container, ended, probe_before_end, has_failed=has_failed)
     elif "running" in state and probe:
         yield failed_probe(pod, name, probe)
     elif "running" in state:

@@ -38,6 +38,9 @@ NO_RETURN = Rule(
 _WAITS_FOR_PEERS = (
     "Its other pods are created only once this one is Ready. If it waits for them, set podManagementPolicy: Parallel."
 )
+_RESTARTED_BY_PROBE = (
+    "Its liveness probe keeps restarting it. If it is only slow, raise timeoutSeconds or add a startupProbe."
+)
 _VOLUME_IN_USE = "The new pod needs the volume that the old one holds."
 
 
@@ -131,9 +134,9 @@ def _advice(subject: str, cause: NotReady, subjects: Subjects) -> Details:
         return {"fix": _release_volume(subject, subjects), "place": subjects.place(subject, "spec", "strategy")}
     if cause.uncreated and cause.reason in {"Unhealthy", "NotReady"}:
         return {"fix": _WAITS_FOR_PEERS, "place": subjects.place(subject, "spec", "podManagementPolicy")}
-    if cause.reason == "NoController":
-        return {"fix": "Make it a Deployment or a StatefulSet."}
-    return {}
+    if cause.reason == "Unhealthy" and "Liveness probe failed" in cause.message:
+        return {"fix": _RESTARTED_BY_PROBE}
+    return {"fix": "Make it a Deployment or a StatefulSet."} if cause.reason == "NoController" else {}
 
 
 def _make_room(subject: str, subjects: Subjects) -> str:

@@ -182,6 +182,22 @@ def test_a_command_that_never_executes_is_a_crash_loop_like_any_other(restarts: 
     assert bool(cause_of({}, [pod_of(WEB, 0, **status)], []).seen_at_s) is is_definite
 
 
+@pytest.mark.parametrize(
+    ("exit_code", "failed_at", "reason"),
+    [
+        (137, "2026-01-01T00:00:50Z", "Unhealthy"),
+        (137, "2025-12-31T23:00:00Z", "CrashLoopBackOff"),
+        (1, "2026-01-01T00:00:50Z", "CrashLoopBackOff"),
+    ],
+)
+def test_a_liveness_kill_is_no_crash_although_another_probe_has_failed_since(exit_code, failed_at, reason) -> None:
+    status = _status(2, ready=False)
+    status["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] = exit_code
+    latest = _event("web-0", "Unhealthy", "Readiness probe failed: timed out")
+    earlier = _event("web-0", "Unhealthy", "Liveness probe failed: timed out") | {"lastTimestamp": failed_at}
+    assert cause_of({}, [pod_of(WEB, 0, **status)], [latest, earlier]).reason == reason
+
+
 @pytest.mark.parametrize(("later_s", "kind"), [(10, SymptomKind.PROBE_KILL), (100, SymptomKind.EXIT)])
 def test_a_clean_exit_long_after_a_failed_probe_is_no_kill(later_s: int, kind: SymptomKind) -> None:
     sample = Sample(shared=False)
