@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from http import HTTPStatus
 
@@ -49,29 +49,44 @@ class Diagnosis:
     site: ClusterSite
     session: JourneySession
     began_s: float = 0.0
+    _failures_by_approach: dict[Approach, str] = field(default_factory=dict)
 
     @property
     def _may_experiment(self) -> bool:
         return self.site.platform.cluster.capabilities.may_change_workloads
 
     def find_another_approach(self) -> bool:
-        """Switches to one with which a write is acknowledged, if none has been yet. Returns whether it has."""
+        """Switches to one with which a write is acknowledged, if none has been yet. Returns whether it has.
+
+        Or to one that is only slow, where a visitor is turned away: an application's first write may take long.
+        """
         session = self.session
         answers = [answer for answer in (session.last_failure_answer, *session.failed_setup) if answer]
         if session.last_answer or (answers and all(answer.response.failure for answer in answers)):
             return False
+        is_turned_away = HTTPStatus.BAD_REQUEST <= session.last_failure_status < HTTPStatus.INTERNAL_SERVER_ERROR
         # The first comes again, so that the session ends with its failure.
         for approach in (Approach.AS_HTTPS, Approach.AS_WRITTEN, Approach.AS_VISITOR):
             session.browser.approach = approach
             session.set_up()
-            if not self._try_once(reads=False):
+            failure = self._failures_by_approach[approach] = self._try_once(reads=False)
+            answer = session.last_failure_answer
+            is_slow = approach is Approach.AS_WRITTEN and answer is not None and answer.response.failure == "timeout"
+            if not failure or (is_turned_away and is_slow):
                 return True
         return False
+
+    def _other_failures(self) -> list[str]:
+        """The headers that sim adds may have caused the failure that it quotes, and hidden the real one."""
+        own = self._failures_by_approach.get(self.session.browser.approach)
+        by_failure = {failure: approach for approach, failure in self._failures_by_approach.items()}
+        return [f"{approach}: {failure}" for failure, approach in by_failure.items() if failure not in {own, ""}]
 
     def of_failure(self, tried: JourneyTried, error: SimError) -> JourneyTried:
         """Returns the record of a trial that has ended with that error."""
         session = self.session
-        tried = replace(tried, message=error.what, evidence=error.evidence, fix=error.next_step)
+        evidence = "\n".join(filter(None, (error.evidence, *self._other_failures())))
+        tried = replace(tried, message=error.what, evidence=evidence, fix=error.next_step)
         if not isinstance(error, NotAcknowledgedError | NotArrivedError):
             return (session.last_answer and self._of_some_pods(tried)) or tried
         failed = session.last_read if isinstance(error, NotArrivedError) else session.last_failure_answer

@@ -84,6 +84,36 @@ def test_whose_fault_it_is(shop: Shop, settings: dict, culprit: str | None) -> N
         assert (result.status, bool(result.not_checked)) == ("UNKNOWN", False)
 
 
+@pytest.mark.parametrize(
+    ("without_origin", "goes_on", "evidence"),
+    [
+        (HttpResponse(status=200), True, None),
+        (HttpResponse(failure="timeout"), True, None),
+        (HttpResponse(status=502), False, "without the headers of an Ingress and a browser: POST /orders answered 502"),
+        (HttpResponse(status=403), False, ""),
+    ],
+)
+def test_a_refusal_of_sims_own_headers_does_not_hide_what_follows(without_origin, goes_on, evidence) -> None:
+    shop = Shop()
+    shop.send = lambda _request, sent, _timeout_s: (
+        HttpResponse(status=403) if "Origin" in sent.headers else without_origin
+    )
+    (journey,) = parse_journeys([{"name": "order", "write": WRITE}], Path("sim.toml"))
+    shop.platform = Sample(shared=False).run(*INVENTORY.objects.values())
+    shop.path = path_of(journey, INVENTORY)
+    writer = Writer(JourneySession(Browser(shop, journey, set())))
+    with pytest.raises(SimError) as raised:
+        try_journey(writer, partial(writer.write, shop.platform.recorder), has_workers=True, caches=())
+    diagnosis = Diagnosis(shop, writer.session)
+
+    assert diagnosis.find_another_approach() == goes_on
+
+    if not goes_on:
+        tried = JourneyTried(target="Journey order", outcome=Outcome.FAILED, entries=(WEB,))
+        failure = diagnosis.of_failure(tried, raised.value)
+        assert (failure.evidence, failure.status, failure.culprit) == (evidence, 403, "")
+
+
 def _worker_search(lines: list[str], *more: dict) -> WorkerSearch:
     log = "".join(f"2027-01-01T00:00:00Z {line}\n" for line in lines).encode()
     return WorkerSearch(Sample(shared=False, answer=lambda *_: log).run(*INVENTORY.objects.values(), *more), 60.0)
