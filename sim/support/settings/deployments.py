@@ -75,7 +75,7 @@ class HelmRelease:
         Key(
             AnyTable,
             '{"config.rules" = "rules.yaml"}',
-            "Like `helm --set-file`.",
+            "Values that are the content of a file, like `helm --set-file`.",
             name="set_file",
             parse=_value_files,
         ),
