@@ -122,9 +122,13 @@ class Managed:
     """What such a client needs that this server does not have."""
 
 
-def load_if_empty(client: str, counting_tables: str) -> str:
-    """For ``Setup.renewal``. ``client`` runs SQL in one database, and prints a number with ``counting_tables``."""
-    return f'[ "$({client} {counting_tables})" != 0 ] || {PRINT_DUMP} | {client} >/dev/null\n'
+def load_if_empty(listing_tables: str, clients: Sequence[str]) -> str:
+    """For ``Setup.renewal``: pipes the dump into each client, unless the commands print a table, or fail.
+
+    They must look at the whole server. A dump may choose its own database, and drop the tables there.
+    """
+    loads = "".join(f"  {PRINT_DUMP} | {client} >/dev/null\n" for client in clients)
+    return f'tables=$({listing_tables})\nif [ -z "$tables" ]; then\n{loads}fi\n'
 
 
 def first_lacking(by_sign: Mapping[str, str], client_settings: str) -> str:

@@ -40,7 +40,11 @@ _RENEWAL = f"""\
 {_COPY_KEY_PAIR}\
 psql -X -q --username {ADMINISTRATOR} --file {_ACCOUNTS_FILE} --command 'SELECT pg_reload_conf()' >/dev/null 2>&1
 """
-_COUNT_TABLES = "SELECT count(*) FROM pg_stat_user_tables"
+_LIST_TABLES = f"""\
+names=$({_PSQL} -At --command 'SELECT datname FROM pg_database WHERE datallowconn') || exit
+printf '%s\\n' "$names" | while IFS= read -r name; do
+  PGDATABASE="$name" {_PSQL} -At --command 'SELECT relname FROM pg_stat_user_tables LIMIT 1' || exit
+done"""  # noqa: S608 - constants
 
 
 def _quoted(name: str) -> str:
@@ -63,7 +67,7 @@ def _setup(order: Order) -> Setup:
     if order.has_dump:
         clients = [f"PGDATABASE={shlex.quote(name)} {_PSQL}" for name in databases]
         files[f"{INIT_SCRIPTS}/3-load.sh"] = "".join(f"{PRINT_DUMP} | {client} >/dev/null\n" for client in clients)
-        renewal += "".join(load_if_empty(client, f"-At --command '{_COUNT_TABLES}'") for client in clients)
+        renewal += load_if_empty(_LIST_TABLES, clients)
     variables = {
         "PGDATA": f"{_DATA_PATH}/cluster",
         "POSTGRES_USER": ADMINISTRATOR,

@@ -66,24 +66,24 @@ def _stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
             yield
 
 
-def test_new_accounts_hosts_and_tables_arrive_and_the_rows_stay() -> None:
-    _in_web(_ASK_MYSQL, "first", "CREATE TABLE own AS SELECT 7 AS id")
-    _in_postgresql("till", "first", "CREATE TABLE own AS SELECT 7 AS id")
-    Path("schema.sql").write_text("CREATE TABLE loaded (id int); INSERT INTO loaded VALUES (1);")
-    Path("sim.toml").write_text(
-        "".join(f'supply.servers.{each}_URL.load = "schema.sql"\n' for each in ("SHOP", "BOOKS"))
-    )
+def test_tables_accounts_and_hosts_arrive_and_no_dump_is_loaded_over_rows() -> None:
+    """Each dump chooses its database and drops its table, as mysqldump's do."""
+    table = "DROP TABLE IF EXISTS loaded; CREATE TABLE loaded (id int); INSERT INTO loaded VALUES (1);"
+    Path("shop.sql").write_text(f"USE first; {table}")
+    Path("books.sql").write_text(f"\\connect first\n{table}")
+    Path("sim.toml").write_text('[supply.servers]\nSHOP_URL.load = "shop.sql"\nBOOKS_URL.load = "books.sql"\n')
+    _sim("up", "all.yaml")
+    _in_web(_ASK_MYSQL, "first", "INSERT INTO loaded VALUES (7)")
+    _in_postgresql("till", "first", "INSERT INTO loaded VALUES (7)")
     _write("till:second-pass", "second")
 
     for _ in range(2):
         _sim("up", "all.yaml")
 
     _in_web(_SHAKE_HANDS_WITH_POSTGRESQL, "second.example.org")
-    assert [_in_postgresql("till", *asked) for asked in (("first", "TABLE own"), ("second", "TABLE loaded"))] == [
-        "7",
-        "1",
-    ]
-    assert _in_web(_ASK_MYSQL, "second", "SELECT * FROM first.own, loaded") == "((7, 1),)"
+    assert _in_postgresql("till", "second", "SELECT current_database()") == "second"
+    assert _in_postgresql("till", "first", "SELECT id FROM loaded ORDER BY id").split() == ["1", "7"]
+    assert _in_web(_ASK_MYSQL, "second", "SELECT id FROM first.loaded ORDER BY id") == "((1,), (7,))"
 
 
 def test_the_old_pods_of_a_workload_that_does_not_start_get_no_journey() -> None:

@@ -26,7 +26,11 @@ _PRIVILEGES = (
 )
 _ACCOUNTS_FILE = f"{INIT_SCRIPTS}/1-accounts.sql"
 _CLIENT = f'MYSQL_PWD="$MYSQL_PASSWORD" "$(command -v mariadb || echo mysql)" --host=127.0.0.1 --user={ADMINISTRATOR}'
-_COUNT_TABLES = "SELECT count(*) FROM information_schema.tables WHERE table_schema = database()"
+_ANY_TABLE = (
+    "SELECT table_name FROM information_schema.tables"
+    " WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') LIMIT 1"
+)
+_LIST_TABLES = f"{_CLIENT} --skip-column-names --execute {shlex.quote(_ANY_TABLE)}"
 
 
 def _literal(text: str) -> str:
@@ -56,8 +60,7 @@ def _setup(order: Order) -> Setup:
     if order.has_dump:
         options = [f"--database={shlex.quote(name)}" for name in databases] or [""]
         files[f"{INIT_SCRIPTS}/2-load.sh"] = "".join(f"{PRINT_DUMP} | docker_process_sql {each}\n" for each in options)
-        clients = (f"{_CLIENT} {option}" for option in options if option)
-        renewal += "".join(load_if_empty(client, f"-N --execute '{_COUNT_TABLES}'") for client in clients)
+        renewal += load_if_empty(_LIST_TABLES, [f"{_CLIENT} {option}" for option in options])
     variables = {
         "MYSQL_ROOT_HOST": "localhost",  # an application may call its own account root
         "MYSQL_ROOT_PASSWORD": order.administrators_password,
