@@ -5,6 +5,7 @@ from __future__ import annotations
 import configparser
 import re
 import tomllib
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -18,45 +19,60 @@ from dotenv import dotenv_values
 from sim.manifests.read.chart_values import document_in
 from sim.servers.discovered.container import Container, Value, text_of
 from sim.support.plain import walk
-from sim.verify.supplied.names import plain_name, words_of
+from sim.verify.supplied.names import ConnectionPart, plain_name, read_name, words_of
 
 _MAX_LENGTH = 2**18
 _NAMES_A_HOST = re.compile(
     r"""(?:host(?:_?name)?|addr(?:ess)?|server)["']?\s*[:=]\s*["']?[a-z0-9-]+\.[a-z0-9]""", re.IGNORECASE
 )
 _ONLY_FOR_NESTING = frozenset({"CONFIG", "ARGS", "OPTIONS", "PARAMS", "SETTINGS"})
+_OF_A_LOGIN = ("USER", "USERNAME", "PASSWORD")
 _VARIABLE = re.compile(r"""\$(?:__env)?\{(\w+)(?::[^}]*)?\}|\$(\w+)|\{\{-? *(?:\.Env\.|getenv ")(\w+)"? *-?\}\}""")
 
 
 def with_settings_of_files(container: Container) -> Iterator[Container]:
-    """Yields it once for each file that names a host, with that file's settings as its only variables.
+    """Yields it once for each section of a file that names a host, with those settings as its only variables.
 
-    Their values have no source, so that nothing takes a single setting for the whole file.
+    A value keeps its Secret, so that no report shows it. It has no key there: that would be the whole file's.
     """
-    variables = {plain_name(name): text_of(value) for name, value in container.variables.items()}
+    variables = {plain_name(name): Value(text_of(value), value.source) for name, value in container.variables.items()}
+    overrides = {name.partition("_")[2]: value for name, value in variables.items()} | variables
     for path, file in container.files.items():
-        if settings := _settings_in(PurePosixPath(path).suffix, text_of(file)):
-            values = {name: Value(_in_effect(name, text, variables)) for name, text in settings.items()}
-            overriding = {name: Value(text) for name, text in _overrides_beside(settings, variables)}
-            yield replace(container, variables=overriding | values, words=(), files={})
+        for section in _sections_with_a_host(_settings_in(PurePosixPath(path).suffix, text_of(file))):
+            values = {name: _expanded(Value(text, file.source), variables) for name, text in section.items()}
+            # APP_DB_HOST overrides DB_HOST, and a password is often left out of the file.
+            prefix = next(iter(section)).rpartition("_")[0]
+            for name in (*section, *(f"{prefix}_{ending}" for ending in _OF_A_LOGIN)):
+                if "_" in name and name in overrides:
+                    values[name] = overrides[name]
+            yield replace(container, variables=values, words=(), files={})
 
 
-def _in_effect(name: str, text: str, variables: Mapping[str, str]) -> str:
-    """A variable such as ``APP_DB_HOST`` overrides the file, and ``${NAME}`` in the file is a variable's value."""
-    if "_" in name:
-        for variable, value in variables.items():
-            if variable == name or variable.partition("_")[2] == name:
-                return value
-    return _VARIABLE.sub(lambda found: variables.get(plain_name(found[found.lastindex or 0]), found[0]), text)
+def _sections_with_a_host(settings: Mapping[str, str]) -> Iterator[dict[str, str]]:
+    """The first setting of each is a host."""
+    sections: dict[tuple[str, ...], dict[str, str]] = defaultdict(dict)
+    for name, text in settings.items():
+        read = read_name(name)
+        sections[read.prefix if read.role else read.prefix[:-1]][name] = text
+    for section in sections.values():
+        if hosts := {name: text for name, text in section.items() if read_name(name).role is ConnectionPart.HOST}:
+            yield hosts | section
 
 
-def _overrides_beside(settings: Mapping[str, str], variables: Mapping[str, str]) -> Iterator[tuple[str, str]]:
-    """Those that complete a section of the file: a password is often left out there."""
-    sections = {name.rpartition("_")[0] for name in settings} - {""}
-    for variable, text in variables.items():
-        for name in (variable, variable.partition("_")[2]):
-            if name.endswith(("_USER", "_USERNAME", "_PASSWORD")) and name.rpartition("_")[0] in sections:
-                yield name, text
+def _expanded(setting: Value, variables: Mapping[str, Value]) -> Value:
+    """Replaces ``${NAME}`` and the like. A name that is no variable stays."""
+    source = setting.source
+
+    def text_for(reference: re.Match[str]) -> str:
+        nonlocal source
+        name = next(filter(None, reference.groups()))
+        variable = variables.get(plain_name(name), Value(reference[0]))
+        if variable.from_secret:
+            source = variable.source
+        return text_of(variable)
+
+    text = _VARIABLE.sub(text_for, text_of(setting))
+    return Value(text, source)
 
 
 @lru_cache(maxsize=256)  # the connections are looked for several times

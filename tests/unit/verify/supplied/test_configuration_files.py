@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from sim.verify.supplied.configuration_files import with_settings_of_files
 from tests.unit.samples.verifications.verify_live_sample import deployment, env, made
 from tests.unit.verify.supplied.samples import object_of, supplied, variables_of, web
 from tests.unit.verify.supplied.servers_helpers import servers, set_up
@@ -79,3 +80,25 @@ def test_a_url_from_an_absent_secret_is_a_databases_if_a_name_says_so(tmp_path, 
     supplies = supplied(tmp_path, web(**{variable: f"<{source}"}), settings=settings)
     assert variables_of(supplies)[variable].startswith(f"{scheme}://")
     assert servers(supplies) == ([] if scheme == "http" else [scheme])
+
+
+@pytest.mark.parametrize(("kind", "is_shown"), [("ConfigMap", True), ("Secret", False)])
+def test_the_report_has_no_host_from_a_secrets_file(tmp_path, kind, is_shown):
+    text = _FILES["app.toml"].replace("HOST", "books.example.com")
+    volume = {"configMap": {"name": "own"}} if is_shown else {"secret": {"secretName": "own"}}
+    mounts = [{"name": "own", "mountPath": "/etc/app"}]
+    program = deployment("web", pod={"volumes": [{"name": "own", **volume}]}, volumeMounts=mounts)
+    holder = made(kind, "own", **{"data" if is_shown else "stringData": {"app.toml": text}})
+
+    supplies = supplied(tmp_path, program, holder)
+
+    assert _hosts(supplies) == {"books.example.com"}
+    assert ("books.example.com" in repr((supplies.rows, supplies.guesses))) == is_shown
+
+
+def test_a_host_is_read_with_its_own_section_alone(tmp_path):
+    sites = "".join(f"site{number}: {{host: s{number}.example.com, port: 443}}\n" for number in range(50))
+    supplies = _with_file(tmp_path, "app.yaml", sites + _FILES["app.yaml"].replace("HOST", "books.example.com"))
+    (program,) = (workload for workload in supplies.inventory.workloads if workload.name == "web")
+    sizes = [len(each.variables) for each in with_settings_of_files(program.containers[0])]
+    assert (sizes, servers(supplies)) == ([2] * 50 + [5], ["mysql"])
