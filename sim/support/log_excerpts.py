@@ -68,7 +68,8 @@ def _without_frames(lines: list[str]) -> list[str]:
             frame_indent = indent
         elif frame_indent is None or indent <= frame_indent:
             frame_indent = None
-            kept += [] if _FRAME.match(line) else [line]
+            if not _FRAME.match(line):
+                kept.append(line)
     return kept
 
 

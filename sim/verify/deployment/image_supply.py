@@ -276,8 +276,7 @@ class _ImageFetcher:
             why, evidence = f"{error.filename}: {error.strerror}", ""
         except ImageUnavailableError as error:
             why, evidence = error.reason, error.evidence
-        last_words = "".join(f": {line}" for line in evidence.splitlines()[-1:])
-        self.say(
-            Notice(GATE.redact(f"warning: {name} was not built: {why}{last_words}"))
-        )  # the report comes minutes later
+        # The report comes minutes later.
+        warning = ": ".join([f"warning: {name} was not built", why, *evidence.splitlines()[-1:]])
+        self.say(Notice(GATE.redact(warning)))
         return _Obtained(why_not=f"it was not built: {why}", option="--image", evidence=evidence, build_failed=True)

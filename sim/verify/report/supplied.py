@@ -44,8 +44,7 @@ def supplied_sentence(rows: Sequence[SuppliedRow]) -> str:
     """For the verdict; empty if nothing was supplied."""
     parts = []
     for kind, count in Counter(row.kind for row in rows).items():
-        unused = sum(row.used_by == () for row in rows) if kind == SERVER else 0
-        parts.append(
-            counted(count, _ABBREVIATIONS.get(kind, kind)) + (f" ({unused} not seen in use)" if unused else "")
-        )
+        unseen = sum(row.used_by == () for row in rows) if kind == SERVER else 0
+        remark = f" ({unseen} not seen in use)" if unseen else ""
+        parts.append(counted(count, _ABBREVIATIONS.get(kind, kind)) + remark)
     return f"Supplied: {', '.join(parts)}." if parts else ""
