@@ -10,6 +10,7 @@ from pathlib import Path
 from sim.manifests.read.capabilities import Capabilities
 from sim.manifests.read.manifest_set import Manifest
 from sim.support.programs import program_path
+from sim.support.settings.helm_flags import HelmUse
 
 DEFAULT_RELEASE = "release-name"
 
@@ -44,6 +45,7 @@ class ChartOptions:
     capabilities: Callable[[], Capabilities] = Capabilities
     capability_flags: Sequence[str] = ()
     """What helm is told of those for one chart."""
+    helm_use: HelmUse = HelmUse()  # noqa: RUF009 - it is frozen
 
     @property
     def has_settings(self) -> bool:

@@ -7,7 +7,7 @@ import os
 import re
 import subprocess
 import tempfile
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
@@ -26,7 +26,16 @@ from sim.manifests.read.chart_dependencies import Chart, with_dependencies
 from sim.manifests.read.chart_options import ChartOptions, as_one_setting
 from sim.manifests.read.chart_values import document_of, ignored_values, line_at, require_shallow_values, text_of
 from sim.manifests.read.documents import parse_objects
-from sim.manifests.read.manifest_set import Beyond, Location, Manifest, ManifestSet, Release, Unread, UnreadCause
+from sim.manifests.read.manifest_set import (
+    Beyond,
+    HelmInstallation,
+    Location,
+    Manifest,
+    ManifestSet,
+    Release,
+    Unread,
+    UnreadCause,
+)
 from sim.manifests.read.pipelines import given_by_pipeline, is_misspelt_value, left_empty
 from sim.manifests.read.placeholders import made_up
 from sim.manifests.read.preconditions import (
@@ -103,7 +112,9 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         failure = _explain_failure(failure, chart, options, has_made_up=bool(demanded))
         return ManifestSet([folder], (), [failure], entries=entries)
     settings = " ".join((*options.settings, *(text for flag, text in options.inline if flag == "--set-json")))
-    release = Release(options.release, tuple(file.resolve() for file in options.values), options.has_settings, settings)
+    installation = None if options.application else _installation(folder, options, namespace, rendered.args, demanded)
+    files = tuple(file.resolve() for file in options.values)
+    release = Release(options.release, files, options.has_settings, settings, installation)
     parsed = parse_objects(rendered.stdout)
     learn_values_in_secrets(values, {document.id: document.data for document in parsed.objects})
     templates = Templates(folder, rendered.stdout, chart.local)
@@ -150,6 +161,33 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     notes = [note, *_note_on_lacking_apis(folder, options.capabilities(), asked, manifests)]
     used = frozenset(file.resolve() for file in options.value_files.values())
     return ManifestSet([folder], manifests, failures, notes, ignored=ignored, entries=entries, around=around, used=used)
+
+
+def _installation(
+    folder: Path, options: ChartOptions, namespace: str, command: Sequence[str], demanded: Sequence[Unread]
+) -> HelmInstallation:
+    """``command``: the one that has rendered the chart."""
+    options = _with_made_up_values(options, [unread.lacking_value for unread in demanded])
+
+    @contextmanager
+    def arguments(scratch: Path) -> Iterator[list[str]]:
+        with _complete_chart(folder, options) as chart:
+            yield _chart_arguments(chart.folder, options, namespace, scratch)
+
+    apis = {word.partition("=")[2] for word in command if word.startswith("--api-versions=")}
+    return HelmInstallation(
+        name=options.release,
+        namespace=namespace or "default",
+        chart=folder,
+        use=options.helm_use,
+        helm=options.helm,
+        arguments=arguments,
+        needs_added_apis=any(map(is_added, apis.difference(BUILT_IN_KINDS))),
+    )
+
+
+def _with_made_up_values(options: ChartOptions, names: Iterable[str]) -> ChartOptions:
+    return replace(options, inline=[*options.inline, *(("--set-string", f"{name}={made_up(name)}") for name in names)])
 
 
 def _capability_flags(folder: Path, cluster: Capabilities, asked: Collection[str]) -> list[str]:
@@ -241,9 +279,8 @@ def _render_chart(
     refusal = None  # once a value is guessed from a message, any later failure may be the guess's
     first_error = ""
     while True:
-        inline = [*options.inline, *(("--set-string", f"{name}={made_up(name)}") for name in demanded)]
-        inline += (("--api-versions", api) for api in sorted(apis))
-        rendered = run_helm(copy, replace(options, inline=inline), namespace)
+        flags = [*options.capability_flags, *(f"--api-versions={api}" for api in sorted(apis))]
+        rendered = run_helm(copy, _with_made_up_values(replace(options, capability_flags=flags), demanded), namespace)
         if not rendered.returncode:
             return rendered, list(demanded.values())
         first_error = first_error or rendered.stderr
@@ -303,25 +340,13 @@ def run_helm(folder: Path, options: ChartOptions, namespace: str) -> subprocess.
         "--skip-tests",
         *(f"--api-versions={kind}" for kind in BUILT_IN_KINDS),
         *options.capability_flags,
-        f"--namespace={namespace or 'default'}",
     ]
     if options.is_upgrade:
         command.append("--is-upgrade")
-    if has_remote_schema(folder):
-        command.append("--skip-schema-validation")
-    # helm reads the names as one line of CSV.
-    command += ['--values="{}"'.format(str(value.resolve()).replace('"', '""')) for value in options.values]
-    command += [
-        f"--set-file={name}={as_one_setting(str(file.resolve()))}" for name, file in options.value_files.items()
-    ]
     with tempfile.TemporaryDirectory(prefix="sim-helm-") as home:
-        for number, (flag, text) in enumerate((*options.inline, *(("--set", setting) for setting in options.settings))):
-            if not flag:
-                Path(home, f"{number}.yaml").write_text(text, encoding="utf-8", errors="replace")
-            command.append(f"{flag}={text}" if flag else f"--values={home}/{number}.yaml")
         try:
             return subprocess.run(
-                [*command, "--", options.release, str(folder)],
+                [*command, *_chart_arguments(folder, options, namespace, Path(home))],
                 env={"HOME": home, "KUBECONFIG": os.devnull, "PATH": os.defpath},
                 stdin=subprocess.DEVNULL,
                 capture_output=True,
@@ -334,6 +359,22 @@ def run_helm(folder: Path, options: ChartOptions, namespace: str) -> subprocess.
             raise BadInput(f"helm did not finish within {TIMEOUT_S} s.") from error
         except OSError as error:
             raise BadInput(f"{command[0]} cannot be run: {error.strerror}.") from error
+
+
+def _chart_arguments(folder: Path, options: ChartOptions, namespace: str, scratch: Path) -> list[str]:
+    """The end of a command line of helm. Values that are given as YAML are written to files in ``scratch``."""
+    arguments = [f"--namespace={namespace or 'default'}"]
+    if has_remote_schema(folder):
+        arguments.append("--skip-schema-validation")
+    # helm reads the names as one line of CSV.
+    arguments += ['--values="{}"'.format(str(value.resolve()).replace('"', '""')) for value in options.values]
+    for name, file in options.value_files.items():
+        arguments.append(f"--set-file={name}={as_one_setting(str(file.resolve()))}")
+    for number, (flag, text) in enumerate((*options.inline, *(("--set", setting) for setting in options.settings))):
+        if not flag:
+            (scratch / f"{number}.yaml").write_text(text, encoding="utf-8", errors="replace")
+        arguments.append(f"{flag}={text}" if flag else f"--values={scratch}/{number}.yaml")
+    return [*arguments, "--", options.release, str(folder)]
 
 
 def _failure(folder: Path, options: ChartOptions, stderr: str) -> Unread:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from enum import StrEnum
 from functools import cached_property, reduce
@@ -17,6 +18,7 @@ from sim.not_checked import NotChecked
 from sim.support.marked_yaml import Plain
 from sim.support.object_id import ObjectId
 from sim.support.problems import Mark
+from sim.support.settings.helm_flags import HelmUse
 
 FieldPath = tuple[str | int, ...]
 """Keys and list indexes from an object's top, such as ``("spec", "ports", 0, "targetPort")``."""
@@ -126,6 +128,21 @@ class Beyond:
         )
 
 
+@dataclass(frozen=True, slots=True, eq=False, kw_only=True)
+class HelmInstallation:
+    """How Helm installs one rendering of a chart. All of its objects have the same instance."""
+
+    name: str
+    namespace: str
+    chart: Path
+    use: HelmUse
+    helm: Callable[[], str | Path]
+    arguments: Callable[[Path], AbstractContextManager[list[str]]] = field(repr=False)
+    """Yields the values, the name and the chart, as helm takes them. It may write files to the given folder."""
+    needs_added_apis: bool = False
+    """It was rendered for a cluster with APIs that Kubernetes does not have by itself."""
+
+
 @dataclass(frozen=True, slots=True)
 class Release:
     """What a chart was rendered with, besides its defaults. Each of the files ``values`` overrides those before it.
@@ -137,6 +154,8 @@ class Release:
     values: tuple[Path, ...] = ()
     has_settings: bool = False
     given: str = field(default="", repr=False)
+    installation: HelmInstallation | None = field(default=None, repr=False, compare=False)
+    """None for Argo CD, which only renders the chart."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

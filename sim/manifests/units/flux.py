@@ -40,6 +40,7 @@ from sim.manifests.workloads import WORKLOADS
 from sim.nesting import require_shallow_settings
 from sim.support.marked_yaml import Plain
 from sim.support.plain import at, entries, labels, mapping, texts
+from sim.support.settings.helm_flags import HelmUse
 from sim.support.settings.remote_chart import RemoteChart
 from sim.support.wording import listed
 
@@ -183,6 +184,7 @@ def _release(by: Manifest, scope: Scope) -> list[SourceFolder | Unread]:
         inline=[*inline, ("", json.dumps(mapping(spec.get("values"))))],
         is_complete=is_complete,
         has_defaults=not files,
+        helm_use=HelmUse(version=3),  # which of the two a cluster's Flux has is not in the files, and 3 accepts more
     )
     namespace = target or by.id.namespace
     note = _note_on_version(by, folder)

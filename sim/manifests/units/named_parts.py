@@ -35,6 +35,7 @@ from sim.manifests.units.release_names import sharing_names, sharing_pods
 from sim.manifests.units.repeats import each_source_once
 from sim.manifests.units.scope import Scope
 from sim.support.settings.deployments import HelmRelease
+from sim.support.settings.helm_flags import HelmUse
 
 
 def read_named(roots: Sequence[Path], named: Named, scope: Scope, namespace: str, base: Path) -> list[Part]:
@@ -103,6 +104,7 @@ def _read_release(release: HelmRelease, scope: Scope, namespace: str) -> Manifes
         inline=inline,
         value_files=release.value_files,
         is_named=True,
+        helm_use=HelmUse(release.helm_version, release.flags),
     )
     folder = _folder_of(release, options)
     if isinstance(folder, Unread):

@@ -7,12 +7,13 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal
 
 from msgspec import Meta
 
 from sim.errors import BadInput
 from sim.nesting import TooDeepError, is_setting_too_deep
+from sim.support.settings.helm_flags import LATEST_HELM, helm_flags
 from sim.support.settings.keys import (
     AnyTable,
     Confidential,
@@ -80,6 +81,13 @@ class HelmRelease:
             parse=_value_files,
         ),
     ] = field(default_factory=dict)
+    helm_version: Annotated[
+        int, Key(Literal[3, 4], "3", "That of your pipeline. Helm 3 has no server-side apply. Default: 4.")
+    ] = LATEST_HELM
+    flags: Annotated[
+        tuple[str, ...],
+        Key(Texts, '["--atomic", "--force-replace"]', "Those of your `helm upgrade`.", convert=helm_flags),
+    ] = ()
     remote: RemoteChart | None = None
     named_in: Path | None = None
     """The settings that name the ``remote`` chart."""
