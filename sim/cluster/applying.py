@@ -85,6 +85,17 @@ class Applier:
             return self.apply(wanted)
         return found
 
+    def get(self, body: Object) -> Object | None:
+        """Returns the object of that kind and name. None if there is none, or the server does not have that kind."""
+        try:
+            served = self.served(body["apiVersion"], body["kind"])
+        except Refused as error:
+            if error.code != NOT_FOUND:
+                raise
+            return None
+        namespace = (namespace_of(body) or "default") if served.namespaced else ""
+        return self._api.get(served.resource, namespace, name_of(body))
+
     def _discover(self, version: str) -> None:
         try:
             listed = self._api.request("GET", Resource(version, "", "").path()).json()

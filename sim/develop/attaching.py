@@ -23,12 +23,11 @@ from sim.history import History
 from sim.manifests.discover.inventory import discover
 from sim.manifests.discover.model import Workload
 from sim.stacks.saved import cluster_state, state
-from sim.support.waiting import poll
 from sim.verify.cluster import held_pods
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.view import CONTROLLERS, WorkloadView
-from sim.verify.deployment.applying import AdaptedManifests
+from sim.verify.deployment.applying import AdaptedManifests, delete_jobs
 from sim.verify.deployment.install_order import stages_of
 from sim.verify.deployment.placement import keep_new_pods_from
 from sim.verify.drills.drill import are_gone
@@ -103,8 +102,7 @@ def _start_again(platform: Deployed, program: Workload) -> None:
         for pod in platform.view.pods(program):
             api.delete(PODS, program.namespace, name_of(pod))
         return
-    api.delete(JOBS, program.namespace, program.name, {"propagationPolicy": "Foreground"})
-    poll(lambda: not platform.view.controller(program), platform.recorder.clock, deadline_s=_DELETION_TIMEOUT_S)
+    delete_jobs(platform, [program])
     AdaptedManifests(platform, platform.applied).apply([program.id])
 
 

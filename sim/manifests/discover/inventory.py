@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from sim.manifests.discover.connections.hosts import by_name, host_references, namespaces_of
@@ -96,6 +96,17 @@ class Inventory:
         for operand in operands:
             added.update(operand.objects)
         return self._discovered_again(added, (*self.created, *operands))
+
+    def with_changes(
+        self, changed: Objects, without: Collection[ObjectId], origins: Mapping[ObjectId, ObjectId]
+    ) -> Inventory:
+        """Repeats discovery with objects in place of others. Those in ``origins`` are written under another name."""
+        kept = {object_id: data for object_id, data in self.objects.items() if object_id not in without}
+        locate = self.locator
+        renamed = replace(
+            self, objects=kept | changed, locator=lambda each, path: locate(origins.get(each, each), path)
+        )
+        return renamed.with_objects(())
 
     def _discovered_again(self, added: Objects, created: tuple[Created, ...]) -> Inventory:
         discovered = discover(self.objects | added, self.locator, created)

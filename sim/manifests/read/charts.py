@@ -7,11 +7,12 @@ import os
 import re
 import subprocess
 import tempfile
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from sim.errors import BadInput
 from sim.manifests.discover.chart_secrets import (
@@ -48,6 +49,7 @@ from sim.manifests.read.preconditions import (
 from sim.manifests.read.renderings import Renderings
 from sim.manifests.read.repository import CHART_FILE as CHART_FILE  # noqa: PLC0414 - exported
 from sim.manifests.read.templates import Templates
+from sim.manifests.read.value_trials import ValueTrials, prepare_copy
 from sim.manifests.read.values import mapping
 from sim.nesting import TooDeepError
 from sim.not_checked import NotChecked
@@ -112,9 +114,10 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
         failure = _explain_failure(failure, chart, options, has_made_up=bool(demanded))
         return ManifestSet([folder], (), [failure], entries=entries)
     settings = " ".join((*options.settings, *(text for flag, text in options.inline if flag == "--set-json")))
-    installation = None if options.application else _installation(folder, options, namespace, rendered.args, demanded)
+    installation = None if options.application else _installation(folder, options, namespace, demanded)
     files = tuple(file.resolve() for file in options.values)
-    release = Release(options.release, files, options.has_settings, settings, installation)
+    trials = partial(_value_trials, folder, _as_rendered(options, rendered.args, demanded), namespace)
+    release = Release(options.release, files, options.has_settings, settings, installation, trials)
     parsed = parse_objects(rendered.stdout)
     learn_values_in_secrets(values, {document.id: document.data for document in parsed.objects})
     templates = Templates(folder, rendered.stdout, chart.local)
@@ -163,10 +166,7 @@ def read_chart(folder: Path, options: ChartOptions, namespace: str) -> ManifestS
     return ManifestSet([folder], manifests, failures, notes, ignored=ignored, entries=entries, around=around, used=used)
 
 
-def _installation(
-    folder: Path, options: ChartOptions, namespace: str, command: Sequence[str], demanded: Sequence[Unread]
-) -> HelmInstallation:
-    """``command``: the one that has rendered the chart."""
+def _installation(folder: Path, options: ChartOptions, namespace: str, demanded: Sequence[Unread]) -> HelmInstallation:
     options = _with_made_up_values(options, [unread.lacking_value for unread in demanded])
 
     @contextmanager
@@ -174,7 +174,6 @@ def _installation(
         with _complete_chart(folder, options) as chart:
             yield _chart_arguments(chart.folder, options, namespace, scratch)
 
-    apis = {word.partition("=")[2] for word in command if word.startswith("--api-versions=")}
     return HelmInstallation(
         name=options.release,
         namespace=namespace or "default",
@@ -182,8 +181,32 @@ def _installation(
         use=options.helm_use,
         helm=options.helm,
         arguments=arguments,
-        needs_added_apis=any(map(is_added, apis.difference(BUILT_IN_KINDS))),
     )
+
+
+def _as_rendered(options: ChartOptions, command: Sequence[str], demanded: Sequence[Unread]) -> ChartOptions:
+    """The options with the APIs and the made-up values of the ``command`` that has rendered the chart."""
+    flags = [word for word in command if word.startswith(("--kube-version=", "--api-versions="))]
+    return _with_made_up_values(replace(options, capability_flags=flags), [each.lacking_value for each in demanded])
+
+
+@contextmanager
+def _value_trials(folder: Path, options: ChartOptions, namespace: str) -> Iterator[ValueTrials | None]:
+    settings = [*options.inline, *(("--set", setting) for setting in options.settings)]
+    # A setting would override the changed value. Only that one has removed a default is not in the merged values.
+    kept = [(flag, text) for flag, text in settings if not flag or text.endswith("=null")]
+    flags = [*options.capability_flags, "--skip-schema-validation"]
+    without_settings = replace(options, settings=(), value_files={}, capability_flags=flags)
+    with _complete_chart(folder, options, always_copies=True) as chart:
+        prepare_copy(chart.folder)
+
+        def render(values: Mapping[str, Any]) -> str:
+            inline = [*kept, ("", json.dumps(values, ensure_ascii=False))]
+            rendered = run_helm(chart.folder, replace(without_settings, inline=inline), namespace)
+            return "" if rendered.returncode else rendered.stdout
+
+        given = " ".join((*(text for _, text in settings), *options.value_files))
+        yield ValueTrials.of(run_helm(chart.folder, options, namespace).stdout, render, given)
 
 
 def _with_made_up_values(options: ChartOptions, names: Iterable[str]) -> ChartOptions:
@@ -241,10 +264,10 @@ def _explain_failure(failure: Unread, chart: Chart, options: ChartOptions, *, ha
 
 
 @contextmanager
-def _complete_chart(folder: Path, options: ChartOptions) -> Iterator[Chart]:
+def _complete_chart(folder: Path, options: ChartOptions, *, always_copies: bool = False) -> Iterator[Chart]:
     helm = options.helm if options.pull else None
     is_unversioned = bool(_VERSION_TO_COME.search(text_of(folder / CHART_FILE)))
-    needs_a_copy = is_unversioned or not options.has_defaults
+    needs_a_copy = always_copies or is_unversioned or not options.has_defaults
     with with_dependencies(folder, options.values, helm, always_copies=needs_a_copy) as chart:
         if is_unversioned:
             file = chart.folder / CHART_FILE

@@ -3,22 +3,27 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field
 from enum import StrEnum
 from functools import cached_property, reduce
 from operator import or_
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from sim.manifests.policies.fields import Field
 from sim.manifests.read.files import DEPLOYED_AS_ONE, ManifestErrors
 from sim.manifests.read.kinds import is_cluster_wide
 from sim.manifests.read.objects import Objects
 from sim.not_checked import NotChecked
+from sim.result import Place
 from sim.support.marked_yaml import Plain
 from sim.support.object_id import ObjectId
 from sim.support.problems import Mark
 from sim.support.settings.helm_flags import HelmUse
+
+if TYPE_CHECKING:
+    from sim.manifests.read.value_trials import ValueTrials
 
 FieldPath = tuple[str | int, ...]
 """Keys and list indexes from an object's top, such as ``("spec", "ports", 0, "targetPort")``."""
@@ -139,8 +144,6 @@ class HelmInstallation:
     helm: Callable[[], str | Path]
     arguments: Callable[[Path], AbstractContextManager[list[str]]] = field(repr=False)
     """Yields the values, the name and the chart, as helm takes them. It may write files to the given folder."""
-    needs_added_apis: bool = False
-    """It was rendered for a cluster with APIs that Kubernetes does not have by itself."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,6 +159,10 @@ class Release:
     given: str = field(default="", repr=False)
     installation: HelmInstallation | None = field(default=None, repr=False, compare=False)
     """None for Argo CD, which only renders the chart."""
+    trials: Callable[[], AbstractContextManager[ValueTrials | None]] = field(
+        default=nullcontext, repr=False, compare=False
+    )
+    """Yields what renders its chart with other values; None if that fails. Raises BadInput."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -210,6 +217,12 @@ class Manifest:
         For a missing one, where its parent is.
         """
         return self.origin(path)
+
+    def place(self, base: Path, path: FieldPath) -> Place:
+        """The field's location as a result has it."""
+        location = self.origin(path)
+        file = location.relative_to(base)
+        return Place(file, location.line, str(self.id), path) if self.release else Place(file, location.line)
 
 
 @dataclass(frozen=True)

@@ -57,6 +57,21 @@ def hooks_of(manifest: Manifest) -> str:
     return ",".join(str(annotations[hook]) for hook in _HOOKS if annotations.get(hook))
 
 
+def helm_events(manifest: Manifest) -> list[str]:
+    """Those of a Helm hook, such as ``pre-install``; none for an ordinary object."""
+    events = mapping(_at(manifest, "metadata.annotations")).get(_HOOKS[0]) or ""
+    return str(events).lower().replace(",", " ").split()
+
+
+def is_helm_hook(manifest: Manifest) -> bool:
+    return bool(helm_events(manifest))
+
+
+def helm_runs(manifest: Manifest, command: str) -> bool:
+    """Whether it is a hook of ``install``, ``upgrade`` or ``rollback``."""
+    return not {f"pre-{command}", f"post-{command}"}.isdisjoint(helm_events(manifest))
+
+
 def is_made_anew(manifest: Manifest) -> bool:
     """Whether its tool deletes it before it is applied again, or it has deleted itself by then."""
     annotations = mapping(_at(manifest, "metadata.annotations"))

@@ -14,6 +14,7 @@ _OF_BOTH = (_WAIT, "--wait-for-jobs", NO_HOOKS, "--skip-crds", "--take-ownership
 _OF_AN_UPGRADE = ("--reuse-values", "--reset-values", "--reset-then-reuse-values")
 _SAME_AS = {"--force": _FORCE_REPLACE, "--atomic": _WAIT, "--rollback-on-failure": _WAIT}
 """sim reads the logs of a release that has failed, and only then rolls it back itself."""
+_FLAG_NAME = re.compile(r"--[\w-]+|-\w")
 _WITHOUT_EFFECT = re.compile(
     r"-i|--(install|create-namespace|cleanup-on-fail|debug|dependency-update|force-conflicts|server-side=true)"
     r"|--(timeout|history-max)[= ]\w+"
@@ -36,11 +37,14 @@ class HelmUse:
         """Whether Helm goes on only when the workloads are Ready."""
         return _WAIT in self.flags
 
+    @property
+    def runs_hooks(self) -> bool:
+        return NO_HOOKS not in self.flags
+
     def flags_for(self, command: str) -> list[str]:
         """Those for ``install``, ``upgrade`` or ``rollback``, without the choice of server-side apply."""
         accepted = {"install": _OF_BOTH, "upgrade": _OF_BOTH + _OF_AN_UPGRADE, "rollback": (NO_HOOKS, _FORCE_REPLACE)}
-        flags = [flag for flag in self.flags if flag in accepted[command] and flag != _CLIENT_SIDE]
-        return [f"{_WAIT}=legacy" if flag == _WAIT and self.version < LATEST_HELM else flag for flag in flags]
+        return [flag for flag in self.flags if flag in accepted[command] and flag != _CLIENT_SIDE]
 
 
 def helm_flags(given: list[str], where: KeyPath) -> tuple[str, ...]:
@@ -51,7 +55,8 @@ def helm_flags(given: list[str], where: KeyPath) -> tuple[str, ...]:
         if flag in {*_OF_BOTH, *_OF_AN_UPGRADE}:
             flags.append(flag)
         elif not _WITHOUT_EFFECT.fullmatch(flag):
-            name = re.split("[= ]", flag)[0]  # its value may be a password
+            named = _FLAG_NAME.match(flag)  # its value may be a password, also as an entry of its own
+            name = named[0] if named else "an entry without a flag"
             known = sorted({*_OF_BOTH, *_OF_AN_UPGRADE, *_SAME_AS, "--timeout=5m"})
             raise where.error(f"has {name}, which sim does not give to Helm", closest(name, known) or ", ".join(known))
     return tuple(dict.fromkeys(flags))

@@ -15,6 +15,7 @@ from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.volumes import mounted_pvcs, node_bound_volume
 from sim.manifests.read.objects import GENERATED
+from sim.manifests.read.updates import helm_runs, is_helm_hook
 from sim.manifests.workloads import WORKLOADS
 from sim.result import Replacement
 from sim.servers.discovered.container import Container
@@ -98,8 +99,11 @@ class Adapted:
         return [f"{change} ({listed(names)})" for change, names in names_by_change.items()]
 
 
-def adapt(inventory: Inventory, supply: Supply) -> Adapted:
-    """Copies of the objects that are applied, changed to fit what the cluster has."""
+def adapt(inventory: Inventory, supply: Supply, *, all_helm_hooks: bool = False) -> Adapted:
+    """Copies of the objects that are applied, changed to fit what the cluster has.
+
+    Without ``all_helm_hooks``, only the Jobs that an installation runs are among them.
+    """
     adapted = Adapted()
     secrets = {(object_id.created_in, object_id.name) for object_id, _ in inventory.of("Secret")}
     for object_id, data in inventory.objects.items():
@@ -108,7 +112,7 @@ def adapt(inventory: Inventory, supply: Supply) -> Adapted:
             adapted.note(object_id, "CronJob neither applied nor run: it is suspended")
         elif object_id.kind in _NOT_APPLIED:
             adapted.note(object_id, f"{object_id.kind} not applied: {_NOT_APPLIED[object_id.kind]}")
-        elif object_id.kind == "Job" and (why := _why_not_run(data)):
+        elif object_id.kind == "Job" and (why := _why_not_run(data, all_helm_hooks=all_helm_hooks)):
             adapted.note(object_id, f"Job not applied: {why}")
         elif object_id.kind == "ExternalSecret" and (object_id.created_in, target) in secrets:
             adapted.note(object_id, "ExternalSecret not applied: the manifests have its Secret, and that is used")
@@ -145,9 +149,8 @@ def _adapt_object(adapted: Adapted, object_id: ObjectId, body: Object, storage_c
             adapted.note(object_id, change)
 
 
-def _why_not_run(job: Mapping[str, Any]) -> str:
-    hooks = at(job, "metadata", "annotations", "helm.sh/hook")
-    if hooks and "install" not in str(hooks):
+def _why_not_run(job: Mapping[str, Any], *, all_helm_hooks: bool) -> str:
+    if is_helm_hook(job) and not (all_helm_hooks or helm_runs(job, "install")):
         return "it is a Helm hook that an installation does not run"
     phases = at(job, "metadata", "annotations", "argocd.argoproj.io/hook")
     if phases and _PHASES_OF_A_SYNC.isdisjoint(map(str.strip, str(phases).split(","))):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -15,6 +15,7 @@ from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.kinds import is_cluster_wide, is_custom
+from sim.manifests.read.updates import is_helm_hook
 from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
@@ -23,6 +24,7 @@ from sim.verify.deployment.reuse import Earlier
 from sim.verify.events.start import ApplyRejected, NotOperated
 
 _TTL = "ttlSecondsAfterFinished"
+_JOB_DELETION_TIMEOUT_S = 120.0
 _APPLY_RETRY_TIMEOUT_S = 10.0
 """A new kind is served, and a new namespace has the ServiceAccount for a bare pod, a moment later."""
 
@@ -40,6 +42,9 @@ class AdaptedManifests:
     applied_s: dict[ObjectId, float] = field(default_factory=dict)
     """When each was sent, whether it was accepted or not."""
     rejected: set[ObjectId] = field(default_factory=set)
+    left_to_helm: set[ObjectId] = field(default_factory=set)
+    create_by_helm: Callable[[Collection[ObjectId]], None] = lambda _chosen: None
+    """Has Helm create some of these. If it cannot, they are no longer left to it."""
     _withheld_ttls_s: dict[ObjectId, int] = field(default_factory=dict)
 
     def prepare_cluster(self) -> None:
@@ -50,10 +55,20 @@ class AdaptedManifests:
 
     def apply(self, chosen: Iterable[ObjectId]) -> None:
         """Applies these objects in an order that works. Raises RigError if the cluster's own policy rejects one."""
+        chosen = set(chosen)
+        of_releases = chosen & self.left_to_helm
+        self._apply_directly(chosen - of_releases)
+        if of_releases:
+            self.create_by_helm(of_releases)
+            self._apply_directly((of_releases & self.objects.keys()) - self.applied_s.keys())
+
+    def _apply_directly(self, chosen: Collection[ObjectId]) -> None:
         applier = Applier(self.platform.cluster.api, "sim")
         clock = self.platform.recorder.clock
+        if any(object_id.kind == JOBS.kind and is_helm_hook(self.objects[object_id]) for object_id in chosen):
+            restore_hooks(self.platform)
         ids_by_identity = {id(self.objects[object_id]): object_id for object_id in sorted(chosen, key=str)}
-        retried_kinds = {*self._defined_kinds(), "Pod"}
+        retried_kinds = {*defined_kinds(self.objects.values()), "Pod"}
         for body in in_order(self.objects[object_id] for object_id in ids_by_identity.values()):
             object_id = ids_by_identity[id(body)]
             self.applied_s[object_id] = clock.now_s()
@@ -65,11 +80,11 @@ class AdaptedManifests:
                 else:
                     create()
             except Refused as error:
-                self._record_rejection(object_id, error)
+                self.record_rejection(object_id, error)
 
     def _create(self, applier: Applier, object_id: ObjectId, deadline_s: float) -> Object:
         self.platform.view.done_jobs.discard(object_id)
-        create = partial(applier.create, self._without_ttl(object_id, self.objects[object_id]))
+        create = partial(applier.create, self.without_ttl(object_id, self.objects[object_id]))
         return poll(create, self.platform.recorder.clock, deadline_s=deadline_s, retry=Refused)
 
     def release_jobs(self) -> None:
@@ -79,7 +94,7 @@ class AdaptedManifests:
             with suppress(Refused):  # it is not there, or your cluster does not let sim patch Jobs
                 self.platform.cluster.api.patch(JOBS, job.created_in, job.name, {"spec": {_TTL: ttl_s}})
 
-    def _without_ttl(self, object_id: ObjectId, body: Object) -> Object:
+    def without_ttl(self, object_id: ObjectId, body: Object) -> Object:
         """A Job without its TTL: it might delete itself before sim has seen how it ended."""
         ttl_s = at(body, "spec", _TTL)
         if object_id.kind != JOBS.kind or not isinstance(ttl_s, int) or ttl_s < 0:
@@ -98,15 +113,7 @@ class AdaptedManifests:
             for pod in self.platform.view.pods(workload):
                 egress_block.require_one_interface(pod)
 
-    def _defined_kinds(self) -> set[str | None]:
-        """The kinds that the manifests' CustomResourceDefinitions add."""
-        return {
-            (body["spec"].get("names") or {}).get("kind")
-            for body in self.objects.values()
-            if body["kind"] == "CustomResourceDefinition" and isinstance(body.get("spec"), dict)
-        }
-
-    def _record_rejection(self, object_id: ObjectId, error: Refused) -> None:
+    def record_rejection(self, object_id: ObjectId, error: Refused) -> None:
         self.require_admission(object_id, error.evidence)
         self.rejected.add(object_id)
         if "failed calling webhook" in error.evidence:  # the API server's words
@@ -126,6 +133,29 @@ class AdaptedManifests:
                 no_operator=no_kind and not is_built_in,
             )
         )
+
+
+def defined_kinds(objects: Iterable[Object]) -> set[str]:
+    """The kinds that the CustomResourceDefinitions among them add."""
+    definitions = (body for body in objects if body["kind"] == "CustomResourceDefinition")
+    return {str(at(body, "spec", "names", "kind")) for body in definitions}
+
+
+def restore_hooks(platform: Deployed) -> None:
+    """Creates the accounts and settings that Helm has deleted after its hooks' Jobs, for one that sim runs again."""
+    applier = Applier(platform.cluster.api, "sim")
+    for object_id, body in platform.applied.items():
+        if is_helm_hook(body) and object_id not in platform.provided and not applier.get(body):
+            with suppress(Refused):  # its rejection is known
+                applier.create(body)
+
+
+def delete_jobs(platform: Deployed, jobs: Collection[Workload]) -> None:
+    """Returns when they are gone, with their pods."""
+    for job in jobs:
+        platform.cluster.api.delete(JOBS, job.namespace, job.name, {"propagationPolicy": "Foreground"})
+    clock = platform.recorder.clock
+    poll(lambda: not any(map(platform.view.controller, jobs)), clock, deadline_s=_JOB_DELETION_TIMEOUT_S)
 
 
 def create_namespaces(api: KubernetesApi, objects: Collection[ObjectId]) -> None:

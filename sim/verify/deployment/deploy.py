@@ -5,12 +5,15 @@ from __future__ import annotations
 import threading
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
+from functools import partial
 from itertools import chain
 
 from sim.cluster.cache import Cache
+from sim.cluster.drilled import DrilledCluster
 from sim.cluster.probing.relay import relay_in
 from sim.cluster.resources import NETWORK_POLICIES
 from sim.history import History
+from sim.manifests.discover.inventory import Inventory
 from sim.stacks.saved.cluster_state import APPLIED_FILE
 from sim.support.stored_files import HISTORY_FILE
 from sim.verify.checks.judge import VerifyEvidence
@@ -21,7 +24,7 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.view import WorkloadView
 from sim.verify.context import Verification
 from sim.verify.deployment import egress_block
-from sim.verify.deployment.adaptations import adapt
+from sim.verify.deployment.adaptations import Adapted, Supply, adapt
 from sim.verify.deployment.applying import AdaptedManifests
 from sim.verify.deployment.cluster_source import drilled_cluster, installed_operators
 from sim.verify.deployment.confinement import (
@@ -31,6 +34,8 @@ from sim.verify.deployment.confinement import (
     why_not_applied,
     with_applied_labels,
 )
+from sim.verify.deployment.helm.installer import Installer
+from sim.verify.deployment.helm.releases import releases_in
 from sim.verify.deployment.image_supply import supply_for
 from sim.verify.deployment.inspection import inspect_servers
 from sim.verify.deployment.machine_size import size_warning
@@ -44,6 +49,7 @@ from sim.verify.deployment.service_ports import try_services
 from sim.verify.deployment.startup import Startup
 from sim.verify.events import operations as ops
 from sim.verify.events.copies import FIRST_COPY
+from sim.verify.images import images_of
 from sim.verify.report.time_spent import RunPhase
 from sim.verify.saved.inventory import Places, reduced
 
@@ -150,12 +156,23 @@ def _deploy(context: Verification, platform: Deployed) -> None:
         context.state.resources.callback(manifests.earlier.save)
         manifests.earlier.prune(adapted.objects)
     startup = Startup(context, platform, manifests, operators)
+    if cluster.capabilities.controls_nodes and (releases := releases_in(context.manifests)):
+        startup.helm = Installer(
+            manifests, releases, partial(adapt_for_helm, context, cluster, supply), context.state.resources
+        )
     if context.scope:
         unneeded = adapted.provided.keys() - context.scope.started
         startup.unstarted = {workload_id: adapted.provided.pop(workload_id) for workload_id in unneeded}
     startup.apply_and_wait()
     if manifests.earlier:
         manifests.earlier.save()
+
+
+def adapt_for_helm(context: Verification, cluster: DrilledCluster, supply: Supply, inventory: Inventory) -> Adapted:
+    """Adapts what only Helm has rendered. ``supply`` is for the objects that sim knew before."""
+    if images_of(inventory, supply.chosen).keys() - images_of(context.inventory, supply.chosen).keys():
+        supply = supply_for(context, cluster, inventory)
+    return adapt(inventory, supply, all_helm_hooks=True)
 
 
 def _block_egress(platform: Deployed, manifests: AdaptedManifests, confinement: Confinement) -> None:

@@ -66,7 +66,7 @@ def _digest_of_secrets(objects: Mapping[str, Object], workload: Workload, templa
             name = str(reference.get("secretName") or reference.get("name"))
             namespaces = {workload.namespace, workload.id.namespace}
             for secret in filter(None, (objects.get(str(ObjectId(each, "Secret", name))) for each in namespaces)):
-                data = mapping_at(_as_stored(secret), "data")
+                data = mapping_at(as_stored(secret), "data")
                 values.append(data.get(str(reference["key"])) if "key" in reference else sorted(map(str, data.items())))
     return _digest(values)
 
@@ -87,7 +87,7 @@ def _digest(value: object) -> str:
     return hashlib.sha256(json.dumps(value, default=str).encode()).hexdigest()[:16]
 
 
-def _as_stored(body: Object) -> Object:
+def as_stored(body: Object) -> Object:
     """A Secret has no ``stringData`` on the cluster, so a patch of that would remove no key."""
     texts = mapping_at(body, "stringData")
     if not texts or not all(isinstance(text, str) for text in texts.values()):
@@ -173,6 +173,35 @@ class Earlier:
                 self._delete_stuck_pods(self.changed[object_id])
         self.objects[str(object_id)] = wanted
 
+    def make_way(self, object_id: ObjectId, wanted: Object) -> None:
+        """Does what :meth:`apply` does before an update, for one that Helm makes. Raises Refused."""
+        previous = self.objects[str(object_id)]
+        if not (live := self._live(previous)):
+            return
+        if why := self.withheld.get(object_id) or _why_volumes_stay(previous, wanted):
+            raise Refused(f"{object_id} is not updated.", _INVALID, evidence=why)
+        fields = " and ".join(immutable_changes(object_id.kind, previous, wanted))
+        if fields and not self._holds_data(previous):
+            self._replace(object_id, wanted, dict, _why_replaced(fields))
+        elif object_id.kind == "Job" and (previous != wanted or has_condition(live, "Failed")):
+            self._replace(object_id, wanted, dict)
+        elif previous != wanted and (object_id.kind == "StatefulSet" or is_custom(object_id)):
+            self._keep_claims_through_scaling(object_id, live, wanted)
+
+    def note_applied(self, object_id: ObjectId, wanted: Object) -> None:
+        """Does what :meth:`apply` does after an update."""
+        if self.objects.get(str(object_id)) != wanted and (live := self._live(wanted)):
+            self.changed[object_id] = live
+            if object_id.kind == "StatefulSet" and str(object_id) in self.objects:
+                self._delete_stuck_pods(live)
+        self.objects[str(object_id)] = wanted
+
+    def is_present(self, object_id: ObjectId) -> bool:
+        return bool(self._live(self.objects[str(object_id)]))
+
+    def has_failed(self, job: ObjectId) -> bool:
+        return has_condition(self._live(self.objects[str(job)]) or {}, "Failed")
+
     def is_seen(self, workload: Workload) -> bool:
         """Whether the view has caught up with what this run has applied."""
         applied, live = self.changed.get(workload.id), self.platform.view.controller(workload)
@@ -185,7 +214,7 @@ class Earlier:
         return str(workload.id) in self._known
 
     def _update(self, object_id: ObjectId, previous: Object, wanted: Object, create: Callable[[], Object]) -> Object:
-        patch = merge_patch(_as_stored(previous), _as_stored(wanted))
+        patch = merge_patch(as_stored(previous), as_stored(wanted))
         try:
             return self.platform.cluster.api.patch(*self._address(previous), patch)
         except Refused as error:
@@ -193,8 +222,7 @@ class Earlier:
                 raise
             is_immutable = error.code == _INVALID and not is_made_anew(wanted) and not is_supplied(object_id)
         fields = " and ".join(immutable_changes(object_id.kind, previous, wanted)) or "an immutable field"
-        why = f"a change of {fields} is rejected, in production too" if is_immutable else ""
-        return self._replace(object_id, wanted, create, why)
+        return self._replace(object_id, wanted, create, _why_replaced(fields) if is_immutable else "")
 
     def _holds_data(self, body: Object) -> bool:
         """Whether its deletion would delete data that sim cannot keep."""
@@ -256,17 +284,15 @@ class Earlier:
         return claims
 
     def _live(self, body: Object) -> Object | None:
-        try:
-            address = self._address(body)
-        except Refused as error:
-            if error.code != NOT_FOUND:
-                raise
-            return None  # its CustomResourceDefinition has been deleted
-        return self.platform.cluster.api.get(*address)
+        return self._applier.get(body)
 
     def _address(self, body: Object) -> tuple[Resource, str, str]:
         served = self._applier.served(body["apiVersion"], body["kind"])
         return served.resource, (namespace_of(body) or "default") if served.namespaced else "", name_of(body)
+
+
+def _why_replaced(fields: str) -> str:
+    return f"a change of {fields} is rejected, in production too"
 
 
 def _stay(claims: Sequence[str]) -> str:

@@ -4,20 +4,21 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from sim.cluster.capabilities import Activity
 from sim.cluster.drilled import Provided
 from sim.cluster.inspection.pod_status import is_ending
+from sim.cluster.inspection.readiness import has_condition
 from sim.cluster.probing.relay import admit_clients
-from sim.cluster.resources import JOBS, name_of, namespace_of
+from sim.cluster.resources import name_of, namespace_of
 from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import awaited_servers, likely_dependencies
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.supplied import is_supplied
+from sim.manifests.read.updates import is_helm_hook
 from sim.support.object_id import ObjectId
-from sim.support.waiting import poll
 from sim.verify.cluster import rollout
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.existing_workloads import secrets_of
@@ -25,7 +26,8 @@ from sim.verify.cluster.missing import hosts_missed_by, record_missing
 from sim.verify.cluster.not_ready import NotReadyCause
 from sim.verify.cluster.wait_timer import WaitTimer
 from sim.verify.context import Verification
-from sim.verify.deployment.applying import AdaptedManifests
+from sim.verify.deployment.applying import AdaptedManifests, defined_kinds, delete_jobs
+from sim.verify.deployment.helm.installer import Installer
 from sim.verify.deployment.inspection import PortFinder
 from sim.verify.deployment.install_order import stages_of
 from sim.verify.deployment.operators.starting import Operators
@@ -34,7 +36,6 @@ from sim.verify.deployment.service_ports import may_listen_soon
 from sim.verify.deployment.start_record import start_of, with_surroundings
 from sim.verify.events.start import ClusterUsed
 
-_JOB_DELETION_TIMEOUT_S = 120.0
 _SETTLING_S, _CONFIRMATION_S = 3.0, 15.0
 """How long after another workload's arrival a definite cause counts, and a failing probe."""
 
@@ -51,6 +52,8 @@ class Startup:
     manifests: AdaptedManifests
     operators: Operators | None = None
     """None except on sim's own cluster."""
+    helm: Installer | None = None
+    """None except on sim's own cluster."""
     unstarted: dict[ObjectId, dict[str, Provided | None]] = field(default_factory=dict)
     """With ``--since``, the workloads that nothing seems to need, and what would run in them."""
     _ready_s: dict[ObjectId, float] = field(default_factory=dict)
@@ -59,20 +62,68 @@ class Startup:
 
     def apply_and_wait(self) -> None:
         platform, manifests = self.platform, self.manifests
-        servers, programs = self._servers_and_programs()
         platform.say(f"applying {len(manifests.objects) - len(self.unstarted)} objects")
         manifests.prepare_cluster()
-        operators, self.operators = self.operators, None  # they start once
+        operators, helm = self.operators, self.helm
+        self.operators = self.helm = None  # they start once
+        if helm:
+            helm.plan(self.unstarted)
         operated = operators.resources if operators else ()
-        manifests.apply(manifests.objects.keys() - {*programs, *operated, *manifests.applied_s, *self.unstarted})
+        self._apply_all_but_programs(later={*operated, *self._after_releases()})
         if operators:
             self._ready_s |= operators.start()
-            servers |= {server.workload.id: server.workload for server in platform.real_servers()}
         self._admit_relay()
-        if programs:
-            self._apply_in_order(self._accepted(servers.values()), list(programs.values()))
+        if helm and manifests.left_to_helm:
+            self._install_releases(helm)
+        self._apply_all_but_programs(later=operated)
+        servers, programs = self._servers_and_programs()
+        if directly_applied := self._not_left_to_helm(programs.values()):
+            self._apply_in_order(self._accepted(servers.values()), directly_applied)
         self._wait_and_record()
         manifests.release_jobs()
+
+    def _apply_all_but_programs(self, later: Collection[ObjectId]) -> None:
+        manifests = self.manifests
+        _, programs = self._servers_and_programs()
+        manifests.apply(manifests.objects.keys() - {*programs, *later, *manifests.applied_s, *self.unstarted})
+
+    def _after_releases(self) -> set[ObjectId]:
+        """The objects that Helm applies, and those of a kind that it brings."""
+        manifests = self.manifests
+        kinds = defined_kinds(manifests.objects[object_id] for object_id in manifests.left_to_helm)
+        return manifests.left_to_helm | {object_id for object_id in manifests.objects if object_id.kind in kinds}
+
+    def _not_left_to_helm(self, workloads: Iterable[Workload]) -> list[Workload]:
+        return [workload for workload in workloads if workload.id not in self.manifests.left_to_helm]
+
+    def _install_releases(self, helm: Installer) -> None:
+        """Installs each release once the servers outside it are up. Within it, the order is Helm's."""
+        platform, manifests = self.platform, self.manifests
+        servers, programs = self._servers_and_programs()
+        awaited = awaited_servers(platform.inventory, servers.keys())
+        others = stages_of(self._not_left_to_helm(programs.values()), platform.inventory)[:1]
+        apply_due = self._applier_after(servers.keys(), [program.id for stage in others for program in stage.programs])
+        created_before = 0
+
+        def follow() -> None:
+            nonlocal created_before
+            created = [each for each in self._accepted(platform.workloads) if each.id in manifests.applied_s]
+            if len(created) > created_before:  # Helm creates a release's NetworkPolicies before its workloads
+                created_before = len(created)
+                self._admit_relay(again=True)
+            for workload in created:
+                if workload.id not in self._ready_s and not (manifests.earlier and manifests.earlier.had(workload)):
+                    self._is_up(workload)
+            apply_due()
+
+        for wave in helm.waves(awaited):
+            needed = {server for release in wave for each in release.manifests for server in awaited.get(each, ())}
+            outside = [servers[server] for server in needed if server in manifests.applied_s]
+            doing = "starting the servers"
+            platform.wait_for(self._accepted(outside), self._is_up, doing, apply_due, has_failed=self._has_failed)
+            helm.install(wave, follow)
+            self._apply_all_but_programs(later=self._after_releases())
+            self._admit_relay(again=True)
 
     def apply_again(self) -> Mapping[ObjectId, NotReadyCause]:
         """Applies workloads that were removed, in the same order. Returns why some are not up, and records nothing."""
@@ -115,19 +166,24 @@ class Startup:
 
     def _apply_after(self, servers: Sequence[Workload], programs: Collection[ObjectId]) -> None:
         """Applies each program once the servers that it may need are up; the rest when waiting is of no use."""
-        awaited = awaited_servers(self.platform.inventory, {server.id for server in servers})
+        apply_due = self._applier_after({server.id for server in servers}, programs)
+        self.platform.wait_for(servers, self._is_up, "starting the servers", apply_due, has_failed=self._has_failed)
+        self.manifests.apply(set(programs) - self.manifests.applied_s.keys())
 
-        def unapplied() -> list[ObjectId]:
-            return [program for program in programs if program not in self.manifests.applied_s]
+    def _applier_after(self, servers: Collection[ObjectId], programs: Collection[ObjectId]) -> Callable[[], None]:
+        """Returns a function that applies the programs whose servers are up by then."""
+        awaited = awaited_servers(self.platform.inventory, servers)
 
         def apply_due() -> None:
-            if due := [program for program in unapplied() if awaited[program] <= self._ready_s.keys()]:
+            unapplied = (program for program in programs if program not in self.manifests.applied_s)
+            if due := [program for program in unapplied if awaited[program] <= self._ready_s.keys()]:
                 self.manifests.apply(due)
 
-        self.platform.wait_for(servers, self._is_up, "starting the servers", apply_due, has_failed=self._has_failed)
-        self.manifests.apply(unapplied())
+        return apply_due
 
-    def _admit_relay(self) -> None:
+    def _admit_relay(self, *, again: bool = False) -> None:
+        if again:
+            self._relay_admitted_to.clear()
         for namespace in sorted({workload.namespace for workload in self.platform.workloads} - self._relay_admitted_to):
             admit_clients(self.platform.cluster, namespace)
             self._relay_admitted_to.add(namespace)
@@ -141,6 +197,12 @@ class Startup:
         causes = platform.wait_for(
             self._accepted(platform.workloads), self._is_up, "starting", has_failed=self._has_failed
         )
+        if early := self._jobs_before_their_servers(causes):
+            self._forget_jobs(early)
+            manifests.apply(job.id for job in early)
+            causes = platform.wait_for(
+                self._accepted(platform.workloads), self._is_up, "starting", has_failed=self._has_failed
+            )
         if self.unstarted and (failed := [program for program in platform.programs() if program.id in causes]):
             self._start_the_others(failed)
             return
@@ -174,22 +236,36 @@ class Startup:
 
         A Job that has given up without that host is applied again.
         """
-        platform, manifests = self.platform, self.manifests
+        platform = self.platform
         platform.note("an application did not start, so all other workloads were started too: it may need one of them")
-        jobs = [workload for workload in failed if workload.id.kind == "Job"]
-        for job in jobs:
-            platform.cluster.api.delete(JOBS, job.namespace, job.name, {"propagationPolicy": "Foreground"})
-            del manifests.applied_s[job.id]
-            if manifests.earlier:
-                del manifests.earlier.objects[str(job.id)]
-        poll(
-            lambda: not any(map(platform.view.controller, jobs)),
-            platform.recorder.clock,
-            deadline_s=_JOB_DELETION_TIMEOUT_S,
-        )
+        self._forget_jobs([workload for workload in failed if workload.id.kind == "Job"])
         platform.provided = {**platform.provided, **self.unstarted}
         self.unstarted = {}
         self.apply_and_wait()
+
+    def _jobs_before_their_servers(self, causes: Collection[ObjectId]) -> list[Workload]:
+        """The failed Jobs that Helm has created before a server was up. The drill ``cold-start`` judges that."""
+        platform, manifests = self.platform, self.manifests
+        servers, programs = self._servers_and_programs()
+        jobs = [job for job in programs.values() if job.id in causes and job.id in manifests.left_to_helm]
+        jobs = [job for job in jobs if not is_helm_hook(manifests.objects[job.id])]
+        awaited = awaited_servers(platform.inventory, servers.keys()) if jobs else {}
+        early = []
+        for job in jobs:
+            ready_s = max((self._ready_s.get(server, 0.0) for server in awaited[job.id]), default=0.0)
+            if has_condition(platform.view.controller(job), "Failed") and ready_s > manifests.applied_s[job.id]:
+                early.append(job)
+        return early
+
+    def _forget_jobs(self, jobs: Collection[Workload]) -> None:
+        """Deletes them, so that sim can apply them again."""
+        manifests = self.manifests
+        delete_jobs(self.platform, jobs)
+        for job in jobs:
+            manifests.left_to_helm.discard(job.id)
+            del manifests.applied_s[job.id]
+            if manifests.earlier:
+                manifests.earlier.objects.pop(str(job.id), None)
 
     def _accepted(self, workloads: Iterable[Workload]) -> list[Workload]:
         return [workload for workload in workloads if workload.id not in self.manifests.rejected]

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from sim.verdict import Fidelity
 from sim.verify.events import operations as ops
-from sim.verify.events.common import Awaited
+from sim.verify.events.common import Awaited, NotReady
 from sim.verify.events.event import Event, Record, inline_if
 
 
@@ -42,6 +42,29 @@ class ApplyRejected(Event):
     message: str
     no_operator: bool
     """The cluster lacks the CRD of its kind."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class HelmEnded(Event):
+    """How a command of Helm has ended. UNSURE if sim has ended it for no fault of a workload."""
+
+    op = ops.HELM
+
+    release: str
+    command: str
+    message: str = ""
+    """Helm's error, or why sim has ended it."""
+    has_rendered: bool = False
+    objects: tuple[str, ...] = ()
+    awaited: bool = False
+    """Helm was waiting for the target. Otherwise that is any workload of the release."""
+    hook: str = ""
+    """The awaited hook's event, such as ``pre-install``."""
+    restarts_in_place: bool = False
+    """Its restartPolicy is OnFailure, so it uses up its attempts sooner on sim's nodes than on others."""
+    cause: NotReady | None = None
+    failed_earlier: bool = False
+    """It did not run, since an earlier run on this kept cluster has applied the objects after Helm had failed."""
 
 
 @dataclass(frozen=True, kw_only=True)

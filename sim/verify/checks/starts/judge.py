@@ -8,6 +8,7 @@ from sim.history import Observation
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result
 from sim.verify.checks.starts.objects import judge_images, judge_not_operated, judge_rejections
+from sim.verify.checks.starts.releases import judge_installations
 from sim.verify.checks.starts.service_ports import judge_service_ports
 from sim.verify.checks.starts.workloads import NOT_STARTED, judge_workloads
 from sim.verify.checks.subjects import Subjects, is_shared
@@ -17,6 +18,7 @@ from sim.verify.events.start import Start
 def judge_starts(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
     subjects = Subjects(inventory)
     starts = Start.all_in(observations)
+    yield from judge_installations(observations, subjects)
     yield from judge_rejections(observations, subjects)
     yield from judge_not_operated(observations, subjects)
     yield from judge_images(observations, subjects)

@@ -12,12 +12,14 @@ from sim.cluster.inspection.readiness import has_condition
 from sim.cluster.resources import JOBS, Object, name_of
 from sim.history import Outcome, only
 from sim.manifests.discover.model import Workload
+from sim.manifests.read.updates import is_helm_hook
 from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
 from sim.verify.checks.predicted.start_order import is_ordered
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.symptoms.owners import copy_of
+from sim.verify.deployment.applying import restore_hooks
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import JobRun, JobState
 from sim.verify.observers.clients import needs_of
@@ -109,6 +111,8 @@ class EarlyJobs:
 
     def _create(self, job: Workload, run: JobRun) -> None:
         manifest = copy.deepcopy(self.platform.applied[job.id])
+        if is_helm_hook(manifest):
+            restore_hooks(self.platform)
         manifest["metadata"] = {"name": copy_of(job, run).name, "namespace": job.namespace}
         for key in ("selector", "manualSelector", "ttlSecondsAfterFinished"):
             manifest["spec"].pop(key, None)
@@ -143,7 +147,7 @@ class EarlyJobs:
                 state=state,
                 backoff_limit=live.get("spec", {}).get("backoffLimit", 0),
                 in_place=job.spec.get("restartPolicy") == "OnFailure",
-                helm_hook="helm.sh/hook" in (spec["metadata"].get("annotations") or {}),
+                helm_hook=is_helm_hook(spec),
                 reason=reason,
                 log=log,
                 ran_s=ran_s,
