@@ -75,16 +75,32 @@ class Origin(StrEnum):
 
 @dataclass(frozen=True, slots=True, order=True)
 class Place:
-    """Where something is written. ``line`` is 0 for a whole file."""
+    """Where something is written. ``line`` is 0 for a whole file.
+
+    One line of a chart may render many fields. So there it also has the ``rendered`` object, and the field's ``path``.
+    """
 
     file: str
     line: int
+    rendered: str = field(default="", compare=False, repr=False)
+    path: tuple[str | int, ...] = field(default=(), compare=False, repr=False)
 
     def __str__(self) -> str:
         return f"{self.file}:{self.line}" if self.line else self.file
 
 
 NOWHERE = Place("", 0)
+
+
+@dataclass(frozen=True, slots=True)
+class ChartValue:
+    """A value of a Helm chart, by its dotted name. ``file``: the user's values file. ``set_to`` is for a switch."""
+
+    name: str
+    purpose: str
+    """Such as "for replicas"."""
+    file: str = ""
+    set_to: bool | None = None
 
 
 class Details(TypedDict, total=False):
@@ -182,6 +198,8 @@ class Result:
     """What it is about, in fields that programs can read."""
     entry: str = ""
     """The source, workload, journey or objective that it leaves without evidence."""
+    chart_values: tuple[ChartValue, ...] = field(default=(), compare=False)
+    """Those with which its ``fix`` is made."""
 
     @property
     def key(self) -> tuple[str, str, str]:
@@ -192,6 +210,11 @@ class Result:
     def is_undecided(self) -> bool:
         """Whether it is an UNKNOWN that counts for the verdict."""
         return self.status is Status.UNKNOWN and not (self.not_checked or self.accepted)
+
+    @property
+    def needs_chart_values(self) -> bool:
+        """Whether it is an error or a warning about something that a chart has rendered."""
+        return self.status is Status.FAIL and self.severity is not Severity.NOTE and bool(self.place.rendered)
 
     @property
     def was_measured(self) -> bool:

@@ -122,11 +122,10 @@ def _result_of_unread(unread: Unread, base: Path) -> Result:
 
 
 def _result_with_place(rule: AuditRule, remark: Remark, manifests: ManifestSet, base: Path) -> Result:
-    location = manifests.locate(remark.subject, *remark.path)
     return rule.failed(
         remark.subject,
         remark.message,
-        place=Place(location.relative_to(base), location.line),
+        place=manifests.manifests[remark.subject].place(base, remark.path),
         severity=_severity(rule, remark),
         facts=remark.facts,
         fix=remark.fix or rule.fix,

@@ -29,6 +29,7 @@ from sim.manifests.read.chart_values import document_of, ignored_values, line_at
 from sim.manifests.read.documents import parse_objects
 from sim.manifests.read.manifest_set import (
     Beyond,
+    ChartOnTrial,
     HelmInstallation,
     Location,
     Manifest,
@@ -49,7 +50,7 @@ from sim.manifests.read.preconditions import (
 from sim.manifests.read.renderings import Renderings
 from sim.manifests.read.repository import CHART_FILE as CHART_FILE  # noqa: PLC0414 - exported
 from sim.manifests.read.templates import Templates
-from sim.manifests.read.value_trials import ValueTrials, prepare_copy
+from sim.manifests.read.value_trials import prepare_copy
 from sim.manifests.read.values import mapping
 from sim.nesting import TooDeepError
 from sim.not_checked import NotChecked
@@ -191,7 +192,7 @@ def _as_rendered(options: ChartOptions, command: Sequence[str], demanded: Sequen
 
 
 @contextmanager
-def _value_trials(folder: Path, options: ChartOptions, namespace: str) -> Iterator[ValueTrials | None]:
+def _value_trials(folder: Path, options: ChartOptions, namespace: str) -> Iterator[ChartOnTrial]:
     settings = [*options.inline, *(("--set", setting) for setting in options.settings)]
     # A setting would override the changed value. Only that one has removed a default is not in the merged values.
     kept = [(flag, text) for flag, text in settings if not flag or text.endswith("=null")]
@@ -206,7 +207,7 @@ def _value_trials(folder: Path, options: ChartOptions, namespace: str) -> Iterat
             return "" if rendered.returncode else rendered.stdout
 
         given = " ".join((*(text for _, text in settings), *options.value_files))
-        yield ValueTrials.of(run_helm(chart.folder, options, namespace).stdout, render, given)
+        yield ChartOnTrial(run_helm(chart.folder, options, namespace).stdout, render, given)
 
 
 def _with_made_up_values(options: ChartOptions, names: Iterable[str]) -> ChartOptions:

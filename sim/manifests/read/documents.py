@@ -104,6 +104,11 @@ def parse_objects(text: str, prepare: Prepare = str) -> ParsedText:
     return parsed
 
 
+def parse_without_learning(text: str) -> ParsedText:
+    """For a text that is neither deployed nor quoted. Its made-up secrets must not be redacted from the report."""
+    return _parse_documents(text, str)
+
+
 def _parse_documents(text: str, prepare: Prepare) -> ParsedText:
     """The limit on values holds for the whole text, so that aliases cannot multiply the work."""
     found = ParsedText()

@@ -9,7 +9,7 @@ from enum import StrEnum
 from functools import cached_property, reduce
 from operator import or_
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import Any
 
 from sim.manifests.policies.fields import Field
 from sim.manifests.read.files import DEPLOYED_AS_ONE, ManifestErrors
@@ -21,9 +21,6 @@ from sim.support.marked_yaml import Plain
 from sim.support.object_id import ObjectId
 from sim.support.problems import Mark
 from sim.support.settings.helm_flags import HelmUse
-
-if TYPE_CHECKING:
-    from sim.manifests.read.value_trials import ValueTrials
 
 FieldPath = tuple[str | int, ...]
 """Keys and list indexes from an object's top, such as ``("spec", "ports", 0, "targetPort")``."""
@@ -146,6 +143,19 @@ class HelmInstallation:
     """Yields the values, the name and the chart, as helm takes them. It may write files to the given folder."""
 
 
+@dataclass(frozen=True, slots=True, repr=False)
+class ChartOnTrial:
+    """A copy of a chart that also prints its values. ``printed`` is with those of its release.
+
+    ``render`` takes all values, and returns what helm prints, or nothing if it fails. ``settings``: the text of all
+    that overrides the values files.
+    """
+
+    printed: str
+    render: Callable[[Mapping[str, Any]], str]
+    settings: str
+
+
 @dataclass(frozen=True, slots=True)
 class Release:
     """What a chart was rendered with, besides its defaults. Each of the files ``values`` overrides those before it.
@@ -159,10 +169,10 @@ class Release:
     given: str = field(default="", repr=False)
     installation: HelmInstallation | None = field(default=None, repr=False, compare=False)
     """None for Argo CD, which only renders the chart."""
-    trials: Callable[[], AbstractContextManager[ValueTrials | None]] = field(
+    trials: Callable[[], AbstractContextManager[ChartOnTrial | None]] = field(
         default=nullcontext, repr=False, compare=False
     )
-    """Yields what renders its chart with other values; None if that fails. Raises BadInput."""
+    """Yields what renders its chart with other values. Raises BadInput."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

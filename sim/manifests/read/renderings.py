@@ -30,6 +30,7 @@ _RANDOM = re.compile(
 )
 _CLOCK = re.compile(_IN_AN_ACTION + rb"(?:now|ago)\b")
 _LOOKUP = re.compile(rb"(?<![\w.$\"-])lookup(?=\s+[\"$(.])")
+_FAIL = re.compile(rb"(" + _IN_AN_ACTION + rb")fail(?=[\s)}])")
 _KEPT_VALUE = "a2VwdA=="
 """Any text will do that is valid in a Secret: only whether it stays the same is of interest."""
 _UNREADABLE = (BadInput, OSError, EOFError, tarfile.TarError, zlib_error)
@@ -141,6 +142,19 @@ def _found_object(rendered: str) -> Mapping[str, object]:
         keys += [*mapping(holder.get("data")), *mapping(holder.get("stringData"))]
     metadata: dict[str, object] = {"annotations": {}, "labels": {}}
     return {"data": dict.fromkeys(keys, _KEPT_VALUE), "metadata": metadata, "spec": {}, "status": {}, "items": []}
+
+
+def disable_checks(folder: Path) -> None:
+    """Lets a copy of a chart accept any values: ``fail`` does nothing, and its notes, which have no object, go."""
+    with suppress(*_UNREADABLE):
+        _unpack_subcharts(folder)
+    for file in _templates(folder):
+        text = file.read_bytes()
+        if file.name == "NOTES.txt":
+            file.unlink()
+        elif b"fail" in text:
+            file.unlink()  # it may be read-only
+            file.write_bytes(_FAIL.sub(rb'\1and ""', text))
 
 
 def _answer_lookups(folder: Path, found: Mapping[str, object]) -> None:

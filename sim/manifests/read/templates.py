@@ -1,4 +1,4 @@
-"""Traces each field that Helm has rendered back to its template."""
+"""Traces each field that Helm has rendered back to its template, and reads the values that one names."""
 
 from __future__ import annotations
 
@@ -12,6 +12,8 @@ from sim.manifests.read.manifest_set import FieldPath, Location
 from sim.manifests.read.repository import CHART_FILE
 
 SOURCE = re.compile(r"^# Source: (?P<chart>[^/\n]+)/(?P<template>.+?)\r?$", re.MULTILINE)
+_CONTROL = re.compile(r"\{\{-?\s*(if|with|range|define|block|else|end)\b(.*?)\}\}", re.DOTALL)
+_TESTED_VALUE = re.compile(r"(\bnot\s+\(?\s*)?\$?\.Values((?:\.\w+)+)")
 
 
 class Templates:
@@ -61,3 +63,33 @@ class Templates:
 def _renders(template: str, output: str) -> bool:
     start, action, _ = template.partition("{{")
     return bool(start.strip("- ")) and output.startswith(start.rstrip("\"' ")) if action else template == output
+
+
+def values_read_by(template: str) -> list[FieldPath]:
+    """Those that it names in full, as ``.Values.image.tag``."""
+    return [keys_in(dotted) for _, dotted in _TESTED_VALUE.findall(template)]
+
+
+def conditions_around(template: str, field: str) -> list[FieldPath]:
+    """The values that must be set for the template to render that field, the innermost condition first."""
+    written = re.search(rf"^[ \t-]*{re.escape(field)}:", template, re.MULTILINE)
+    if written is None:
+        return []
+    open_blocks: list[list[FieldPath]] = []
+    for keyword, condition in _CONTROL.findall(template, 0, written.start()):
+        if keyword == "end":
+            del open_blocks[-1:]
+        elif keyword == "else" and open_blocks:
+            open_blocks[-1] = _required_values(condition)
+        else:
+            open_blocks.append(_required_values(condition) if keyword in {"if", "with"} else [])
+    return [value for block in reversed(open_blocks) for value in block]
+
+
+def _required_values(condition: str) -> list[FieldPath]:
+    return [keys_in(dotted) for negation, dotted in _TESTED_VALUE.findall(condition) if not negation]
+
+
+def keys_in(dotted: str) -> FieldPath:
+    """``.image.tag`` → ``("image", "tag")``."""
+    return tuple(dotted.split(".")[1:])

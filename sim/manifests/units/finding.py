@@ -83,8 +83,7 @@ class Unit:
         def locate(object_id: ObjectId, path: FieldPath) -> Place:
             if object_id not in self.manifests.manifests:  # an operator makes it
                 return NOWHERE
-            location = self.manifests.locate(object_id, *path)
-            return Place(location.relative_to(self.base), location.line)
+            return self.manifests.manifests[object_id].place(self.base, path)
 
         return replace(discover(self.manifests.objects, locate), beyond=self.manifests.beyond)
 

@@ -13,6 +13,7 @@ from sim.manifests.read.chart_dependencies import key_of_dependency
 from sim.manifests.read.manifest_set import Location, Manifest
 from sim.manifests.read.ownership import chart_of
 from sim.manifests.read.repository import CHART_FILE
+from sim.manifests.read.templates import conditions_around
 from sim.manifests.units.finding import Unit
 from sim.servers.discovered.container import FieldPath
 from sim.verify.fixes import templates
@@ -98,7 +99,7 @@ class ChartPlacer:
     def _conditions(self, field: str) -> list[FieldPath]:
         location = self.manifest.locate()
         _, template = document_at(self.read(location.file), location)
-        return [(*self._prefix, *path) for path in templates.conditions_around(template, field)]
+        return [(*self._prefix, *path) for path in conditions_around(template, field)]
 
     def _is_switched_off(self, path: FieldPath) -> bool:
         value = value_at(self._values, path)

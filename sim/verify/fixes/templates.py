@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+from sim.manifests.read.templates import keys_in
 from sim.servers.discovered.container import FieldPath
 from sim.verify.fixes.change import NoPatchError
 from sim.verify.fixes.yaml_editor import written_at
@@ -18,8 +19,6 @@ _PASSED_ON = re.compile(r"\s*\{\{[^\n]*\b(?:toYaml|tplvalues)\b[^\n]*\}\}")
 _WITH = re.compile(r"\{\{-?\s*with\s[^\n]*\}\}\s*\Z")
 _CONDITION = re.compile(r"\{\{-?\s*(?:if|else|end)\b.*?\}\}")
 _PLAIN_VALUE = r"\{\{-?\s*\$?\.Values((?:\.\w+)+)\s*(?:\|\s*quote\s*)?-?\}\}"
-_CONTROL = re.compile(r"\{\{-?\s*(if|with|range|define|block|else|end)\b(.*?)\}\}", re.DOTALL)
-_TESTED_VALUE = re.compile(r"(\bnot\s+\(?\s*)?\$?\.Values((?:\.\w+)+)")
 _BARE_KEY = re.compile(r"[^\s:]+:")
 
 
@@ -71,7 +70,7 @@ def _referenced_values(actions: str, values: Any, name: str) -> list[FieldPath]:
     if len(references) != 1:
         return []
     root, dotted = references.pop()
-    keys = _keys(dotted)
+    keys = keys_in(dotted)
     if root.endswith(".Values"):
         return [keys]
     return [(*entry_path, *keys) for entry_path in _entries_called(values, name)]
@@ -91,28 +90,4 @@ def _entries_called(values: Any, name: str, path: FieldPath = ()) -> Iterator[Fi
 def value_on_line(line: str, key: object) -> FieldPath | None:
     """The value in a line such as ``type: {{ .Values.strategy.type }}``. It needs no template that reads as YAML."""
     match = re.fullmatch(rf"""[\s-]*{re.escape(str(key))}:\s*["']?{_PLAIN_VALUE}["']?\s*""", line)
-    return _keys(match[1]) if match else None
-
-
-def conditions_around(template: str, field: str) -> list[FieldPath]:
-    """The values that must be set for the template to render that field, the innermost condition first."""
-    written = re.search(rf"^[ \t-]*{re.escape(field)}:", template, re.MULTILINE)
-    if written is None:
-        return []
-    open_blocks: list[list[FieldPath]] = []
-    for keyword, condition in _CONTROL.findall(template, 0, written.start()):
-        if keyword == "end":
-            del open_blocks[-1:]
-        elif keyword == "else" and open_blocks:
-            open_blocks[-1] = _required_values(condition)
-        else:
-            open_blocks.append(_required_values(condition) if keyword in {"if", "with"} else [])
-    return [value for block in reversed(open_blocks) for value in block]
-
-
-def _required_values(condition: str) -> list[FieldPath]:
-    return [_keys(dotted) for negation, dotted in _TESTED_VALUE.findall(condition) if not negation]
-
-
-def _keys(dotted: str) -> FieldPath:
-    return tuple(dotted.split(".")[1:])
+    return keys_in(match[1]) if match else None

@@ -9,7 +9,7 @@ from sim.facts import Problem, Use
 from sim.manifests.audit.storage_advice import DUMP_FIRST
 from sim.report.groups import Alike
 from sim.result import Result
-from sim.support.wording import counted
+from sim.support.wording import counted, some
 from sim.verify.causes import edits
 from sim.verify.causes.edits import Edit
 
@@ -89,6 +89,19 @@ def fix_of(edit: Edit, roots: Sequence[Result], failures: Sequence[Result]) -> s
     if fix := _fix_of_edit(edit, roots):
         return fix
     return next((result.fix for result in (*roots, *failures) if result.fix), "")
+
+
+def with_chart_values(fix: str, findings: Sequence[Result]) -> str:
+    """The advice, and the values of the findings' charts with which to follow it."""
+    by_file: dict[str, dict[str, list[str]]] = {}
+    for value in dict.fromkeys(value for finding in findings for value in finding.chart_values):
+        setting = value.name if value.set_to is None else f"{value.name}={str(value.set_to).lower()}"
+        by_file.setdefault(value.file, {}).setdefault(value.purpose, []).append(setting)
+    sentences = [fix]
+    for file, by_purpose in by_file.items():
+        uses = "; ".join(f"{some(settings)} {purpose}" for purpose, settings in by_purpose.items())
+        sentences.append(f"Chart values, in {file}: {uses}." if file else f"Chart values: {uses}.")
+    return " ".join(filter(None, sentences))
 
 
 def _fix_of_edit(edit: Edit, roots: Sequence[Result]) -> str:

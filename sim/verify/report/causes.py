@@ -14,7 +14,7 @@ from sim.verify.causes import edits
 from sim.verify.causes.edits import Edit
 from sim.verify.causes.parts import parts_of
 from sim.verify.causes.tracer import Tracer
-from sim.verify.report.cause_wording import fix_of, is_edit_of_one_object, title_of
+from sim.verify.report.cause_wording import fix_of, is_edit_of_one_object, title_of, with_chart_values
 from sim.verify.report.model import Report
 
 _NAMED_SUBJECTS = 2
@@ -144,11 +144,14 @@ def advice_of(cause: Cause) -> list[str]:
     advised = [result for result in cause.results if result.rule == rule and result.fix]
     by_fix = sorted(alike(advised, lambda result: result.fix), key=lambda group: group.first.fix != cause.fix)
     if len(by_fix) <= 1:
-        return [cause.fix]
+        return [with_chart_values(cause.fix, cause.results)]
     subjects = {result.subject for result in advised}
     if len(subjects) == 1 or "" in subjects:
-        return [group.first.fix for group in by_fix]
-    return [f"For {some(group.names, _NAMED_SUBJECTS)}: {group.first.fix}" for group in by_fix]
+        return [with_chart_values(group.first.fix, group.results) for group in by_fix]
+    return [
+        f"For {some(group.names, _NAMED_SUBJECTS)}: {with_chart_values(group.first.fix, group.results)}"
+        for group in by_fix
+    ]
 
 
 def _tracer(report: Report) -> Tracer:

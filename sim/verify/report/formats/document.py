@@ -17,6 +17,7 @@ from sim.report.groups import Alike
 from sim.result import Place, Result, Rule, Step, StepRun
 from sim.verdict import Status
 from sim.verify.earlier_releases import with_facts, with_reasons
+from sim.verify.report.cause_wording import with_chart_values
 from sim.verify.report.causes import Cause, cause_keys, causes_by_key, causes_of, summary_of
 from sim.verify.report.model import Against, Report
 from sim.verify.report.summary import StepLine, step_lines, verdict_sentence
@@ -100,9 +101,9 @@ def _cause(cause: Cause) -> dict[str, Any]:
         "key": cause.key,
         "title": cause.title,
         "severity": cause.severity,
-        "fix": cause.fix,
+        "fix": with_chart_values(cause.fix, cause.results),
         "repeat": cause.repeat or None,
-        "places": [asdict(place) for place in cause.places],
+        "places": [{"file": place.file, "line": place.line} for place in cause.places],
         "subjects": cause.subjects,
         "measured": cause.is_measured,
         "hygiene": cause.is_hygiene,
@@ -141,6 +142,7 @@ def _result(result: Result) -> dict[str, Any]:
     values = {field.name: getattr(result, field.name) for field in dataclasses.fields(result)}
     fields = with_stored_keys(values)
     fields["facts"] = result.facts.as_dict()
+    fields["chart_values"] = [asdict(value) for value in result.chart_values]
     fields["beyond_fidelity"] = result.not_checked is not None
     rule: Rule = fields.pop("rule")
     place: Place = fields.pop("place")
