@@ -10,8 +10,9 @@ from sim.facts import Facts
 from sim.manifests.audit.audited import Audited
 from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.audit.pod_references import made_secrets, required_by
-from sim.manifests.read.manifest_set import Manifest
+from sim.manifests.read.manifest_set import Manifest, Release
 from sim.support.plain import at, labels
+from sim.support.settings.helm_flags import NO_HOOKS
 
 _HOOK = "helm.sh/hook"
 _ARGO_HOOK = "argocd.argoproj.io/hook"
@@ -49,9 +50,15 @@ def _hook_of(manifest: Manifest) -> _Hook:
     )
 
 
+def _runs_hooks(release: Release | None) -> bool:
+    if release is None:
+        return False
+    return release.installation is None or NO_HOOKS not in release.installation.use.flags
+
+
 def _with_helms_hooks(audited: Audited) -> list[Manifest]:
     """The objects of charts. Argo CD ignores Helm's hooks in an Application that has one of its own."""
-    rendered = [manifest for manifest in audited.found.manifests.values() if manifest.release]
+    rendered = [manifest for manifest in audited.found.manifests.values() if _runs_hooks(manifest.release)]
     with_own_hooks = {
         manifest.application.id
         for manifest in rendered

@@ -20,13 +20,14 @@ from sim.manifests.audit.rules import (
     quotas,
     reading,
     references,
+    repeated_keys,
     services,
     variables,
     versions,
 )
 
 GROUPS = {
-    "Reading and the API server": (*reading.RULES, *versions.RULES),
+    "Reading and the API server": (*reading.RULES, *repeated_keys.RULES, *versions.RULES),
     "Admission": (*pod_security.RULES, *quotas.RULES),
     "Services, routes and ports": (*services.RULES, *gateways.RULES, *ports.RULES),
     "References": (*references.RULES, *variables.RULES, *custom_resources.RULES),

@@ -194,6 +194,7 @@ def test_every_rule_has_a_mistake_in_the_table_above() -> None:
         "gitops-contradiction",
         "hook-deleted-by-upgrade",
         "hook-runs-too-early",
+        "list-key-repeated",
         "namespace-renamed",
         "server-warning",
         "value-ignored",

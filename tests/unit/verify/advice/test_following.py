@@ -64,7 +64,7 @@ _NOT_FOLLOWED = {
     "target-api-missing target-memory-overcommitted",
     "it changes sim.toml": "setting-unusable",
     "it changes a chart, and only Helm renders one": "value-ignored helm-value-without-effect rendering-restarts-pods "
-    "hook-runs-too-early hook-deleted-by-upgrade",
+    "hook-runs-too-early hook-deleted-by-upgrade list-key-repeated",
 }
 """By the reason for which their advice is not followed here."""
 
