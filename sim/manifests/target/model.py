@@ -17,15 +17,24 @@ from sim.support.settings.target_settings import NodePool
 ZONE = "topology.kubernetes.io/zone"
 
 
+class ScaledBy(StrEnum):
+    """Who has set the replicas that a workload has on the target."""
+
+    DEPLOYMENT = "the last deployment"
+    HAND = "hand"
+    UNKNOWN = "unknown"
+    """Its tool leaves no record of what it has applied."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Target:
-    """``objects`` are stripped. ``applied_replicas``: what the last ``kubectl apply`` of a workload has set."""
+    """``objects`` are stripped. ``scaled_by`` has each Deployment and StatefulSet."""
 
     name: str = "the node pools"
     objects: Mapping[ObjectId, Object] = field(default_factory=dict, repr=False)
     pools: Sequence[NodePool] = ()
     saved_at: datetime | None = None
-    applied_replicas: Mapping[ObjectId, int] = field(default_factory=dict)
+    scaled_by: Mapping[ObjectId, ScaledBy] = field(default_factory=dict)
     capabilities: Capabilities = field(default_factory=Capabilities)
 
     def of(self, *kinds: str) -> dict[ObjectId, Object]:

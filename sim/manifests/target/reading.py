@@ -16,7 +16,7 @@ from sim.errors import BadInput
 from sim.manifests.read.capabilities import Capabilities
 from sim.manifests.read.documents import parse_objects
 from sim.manifests.read.objects import LAST_APPLIED
-from sim.manifests.target.model import Target
+from sim.manifests.target.model import ScaledBy, Target
 from sim.manifests.target.stripping import Object, in_target, is_needed, stripped
 from sim.nesting import parse_json
 from sim.support.decoding import UndecodableError, decode_text
@@ -31,6 +31,11 @@ _BYTES_PER_MB = 1_000_000
 _SECRET_IN_YAML = re.compile(r"^(?:[ -] )?kind: Secret\r?$", re.MULTILINE)
 _VERSION = re.compile(r"v?(\d{1,4})\.(\d{1,4})\.(\d{1,4})(?:-[\w.-]+)?")
 """With a provider's suffix, for which Helm needs a ``kubeVersion`` that ends in ``-0``."""
+_SCALED_KINDS = frozenset({"Deployment", "StatefulSet"})
+_DEPLOYING_MANAGERS = ("helm", "helm-controller", "argocd-controller", "kubectl-client-side-apply")
+_EDITING_MANAGERS = ("kubectl-edit", "kubectl-patch")
+_OF_A_HELM_RELEASE, _MANAGED_BY = "meta.helm.sh/release-name", "app.kubernetes.io/managed-by"
+_OF_GITOPS = frozenset({"kustomize.toolkit.fluxcd.io/name", "argocd.argoproj.io/tracking-id"})
 _CONFIDENTIAL = "has a Secret, which sim does not read; delete the file"
 
 
@@ -68,7 +73,7 @@ def _read(file: Path, _modified_ns: int) -> Target:
         name=file.name,
         objects={known: stripped(known, item) for known, item in items.items() if _counts(known, item)},
         saved_at=_last_heartbeat(items) or datetime.fromtimestamp(file.stat().st_mtime, UTC),
-        applied_replicas=dict(_applied_replicas(items, file)),
+        scaled_by={known: _scaled_by(item, file) for known, item in items.items() if known.kind in _SCALED_KINDS},
         capabilities=_capabilities(items),
     )
 
@@ -146,10 +151,26 @@ def _last_heartbeat(items: dict[ObjectId, Object]) -> datetime | None:
     return max(times, default=None)
 
 
-def _applied_replicas(items: dict[ObjectId, Object], file: Path) -> Iterator[tuple[ObjectId, int]]:
-    for known, item in items.items():
-        if known.kind in {"Deployment", "StatefulSet"}:
-            with suppress(ValueError):
-                applied = parse_json(str(at(item, "metadata", "annotations", LAST_APPLIED)), file)
-                if isinstance(replicas := at(applied, "spec", "replicas"), int):
-                    yield known, replicas
+def _scaled_by(workload: Object, file: Path) -> ScaledBy:
+    """By the owner of the field, which kubectl prints only on request, or else by the last ``kubectl apply``."""
+    metadata = mapping(workload.get("metadata"))
+    owners = [
+        mapping(entry)
+        for entry in entries(metadata.get("managedFields"))
+        if "f:replicas" in mapping(at(entry, "fieldsV1", "f:spec"))
+    ]
+    if any(owner.get("operation") == "Apply" or owner.get("manager") in _DEPLOYING_MANAGERS for owner in owners):
+        return ScaledBy.DEPLOYMENT
+    if any(owner.get("subresource") == "scale" or owner.get("manager") in _EDITING_MANAGERS for owner in owners):
+        return ScaledBy.HAND
+    annotations, labels = mapping(metadata.get("annotations")), mapping(metadata.get("labels"))
+    with suppress(ValueError):
+        applied = at(parse_json(str(annotations.get(LAST_APPLIED)), file), "spec", "replicas")
+        if applied == at(workload, "spec", "replicas"):
+            return ScaledBy.DEPLOYMENT
+    # Where Helm has taken an object over, the annotation of kubectl stays and goes stale.
+    has_no_record = _OF_A_HELM_RELEASE in annotations or (
+        LAST_APPLIED not in annotations
+        and (labels.get(_MANAGED_BY) == "Helm" or not _OF_GITOPS.isdisjoint((*annotations, *labels)))
+    )
+    return ScaledBy.UNKNOWN if has_no_record else ScaledBy.HAND

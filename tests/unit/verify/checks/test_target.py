@@ -41,6 +41,13 @@ def _applied_with(replicas: int) -> Object:
     return _annotated(workload("shop/web", 3), "kubectl.kubernetes.io/last-applied-configuration", last)
 
 
+def _of_helm(*owners: Object) -> Object:
+    released = _annotated(workload("shop/web", 3), "meta.helm.sh/release-name", "web")
+    replicas = {"operation": "Update", "fieldsV1": {"f:spec": {"f:replicas": {}}}}
+    released["metadata"]["managedFields"] = [replicas | owner for owner in owners]
+    return released
+
+
 def _target(folder: Path, objects: Iterable[Object]) -> Target:
     file = targets.save(folder / "target.json", [node("a"), *objects, *targets.in_every_cluster()])
     return read_target(TargetSettings(file))
@@ -65,6 +72,12 @@ _CHANGES = [
     ("replicas-lowered", [workload("shop/web", 1)], [workload("shop/web", 3), hpa("shop/web", 1, 5)], "warning"),
     ("replicas-lowered", [workload("shop/web", None)], [workload("shop/web", 3), hpa("shop/web", 1, 5)], "PASS"),
     ("replicas-lowered", [workload("shop/web", 3)], [workload("shop/web", 3), workload("other/web", 9)], "PASS"),
+    ("replicas-lowered", [workload("shop/web", 1)], [_of_helm()], "warning"),
+    ("replicas-lowered", [workload("shop/web", 3)], [_of_helm()], "PASS"),
+    ("replicas-lowered", [workload("shop/web", 1)], [_of_helm({"manager": "helm"})], "note"),
+    ("replicas-lowered", [workload("shop/web", 1)], [_of_helm({"manager": "ci", "operation": "Apply"})], "note"),
+    ("replicas-lowered", [workload("shop/web", 1)], [_of_helm({"subresource": "scale"})], "error"),
+    ("replicas-lowered", [workload("shop/web", 1)], [_of_helm({"manager": "kubectl-edit"})], "error"),
     ("replicas-lowered", [workload("web", 1)], [workload("default/web", 3)], "error"),
     ("host-taken", [ingress("shop/web", "a.test")], [ingress("other/web", "a.test")], "error"),
     ("host-taken", [ingress("shop/web", "a.test")], [ingress("other/web", "a.test", "/api")], "warning"),

@@ -10,7 +10,7 @@ from sim.manifests.audit.answers import causes
 from sim.manifests.audit.rules.services import ingress_paths
 from sim.manifests.read.manifest_set import FieldPath
 from sim.manifests.read.objects import Objects
-from sim.manifests.target.model import Placement, Target, hpa_bounds
+from sim.manifests.target.model import Placement, ScaledBy, Target, hpa_bounds
 from sim.manifests.target.reading import is_canary
 from sim.manifests.target.stripping import DEFAULT_CLASS
 from sim.manifests.workloads import WORKLOADS
@@ -22,6 +22,11 @@ from sim.support.plain import at, entries
 from sim.support.wording import counted, listed, plural
 from sim.verify.checks.accepted.target import rules
 from sim.verify.checks.accepted.target.applied import Applied, not_checked
+
+_IF_SCALED_BY_HAND = (
+    "Unless you mean to lower it, set the replicas to the number that runs. To let sim tell, save the target with "
+    "kubectl's --show-managed-fields."
+)
 
 
 class _Route(NamedTuple):
@@ -75,15 +80,17 @@ def _lowered_replicas(target: Target, applied: Applied) -> Iterator[Result]:
         wanted, running = at(data, "spec", "replicas"), at(target.objects.get(known), "spec", "replicas")
         if not (isinstance(wanted, int) and isinstance(running, int) and wanted < running):
             continue
-        severity, why = Severity.ERROR, ""
+        severity, why, fix = Severity.ERROR, "", rules.LOWERS_REPLICAS.fix
         if known in scaled:
             severity, why = Severity.WARNING, ", until its HPA scales it up again"
-        elif target.applied_replicas.get(known) == running:
-            severity, why = Severity.NOTE, ", which the last kubectl apply has set"
+        elif target.scaled_by.get(known) is ScaledBy.DEPLOYMENT:
+            severity, why = Severity.NOTE, ", which the last deployment has set"
+        elif target.scaled_by.get(known) is ScaledBy.UNKNOWN:
+            severity, why, fix = Severity.WARNING, ", from the last release or scaled by hand", _IF_SCALED_BY_HAND
         message = f"applying sets replicas to {wanted}, and the target has {counted(running, 'replica')}{why}"
         facts = Facts(replicas_of=(str(known),))
         yield applied.failed(
-            rules.LOWERS_REPLICAS, known, ("spec", "replicas"), message, severity=severity, facts=facts
+            rules.LOWERS_REPLICAS, known, ("spec", "replicas"), message, severity=severity, facts=facts, fix=fix
         )
 
 

@@ -79,7 +79,8 @@ LOWERS_REPLICAS = Rule(
     Severity.ERROR,
     "Applying scales a workload down",
     finds="A workload has more replicas on the target than its manifest sets. It is a warning if an HPA has set them, "
-    "and a note if the last `kubectl apply` has, because then the manifest was lowered on purpose.",
+    "and a note if the last deployment has, because then the manifest was lowered on purpose. Helm and server-side "
+    "apply record that only in `managedFields`: if the target's file lacks those, it is a warning.",
     reason="Somebody scaled it up for the load that it has. The next apply silently takes those pods away.",
     fix="Set spec.replicas to the number that runs; with an HPA, remove the field.",
 )
