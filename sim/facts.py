@@ -64,6 +64,8 @@ class Facts:
     """The names of the drills that have shown it."""
     faulted: tuple[str, ...] = ()
     """The workloads whose fault has brought it about, where that is not its subject."""
+    restarted: tuple[str, ...] = ()
+    """The workloads whose restart alone may explain a finding of an upgrade: no data that was stored is missing."""
     clients: tuple[str, ...] = ()
     """The workloads whose errors it explains."""
     reason: str = ""
@@ -166,7 +168,7 @@ class Facts:
 
 _SIMS_OWN_WORDS = frozenset(
     {"predicted", "problem", "drills", "faulted", "entries", "denied", "ports", "probe", "from_sentences"}
-    | {"replicas_of", "use", "clients"}
+    | {"replicas_of", "use", "clients", "restarted"}
 )
 """Never redacted, like a result's subject: a password that is the same word would garble them."""
 _NO_PART_OF_IDENTITY = frozenset({"replicas_of", "from_sentences"})

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, Protocol, TypeVar, cast
 
 from sim.clock import InterruptibleClock
 from sim.errors import SimError
@@ -33,6 +33,14 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
+class SideWork(Protocol):
+    """Work on a cluster of its own, for a thread beside the drills."""
+
+    def run(self) -> None: ...
+
+    def cancel(self) -> None: ...
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Hooks:
     """How the steps call those who run them: the command line, ``--since`` and ``--against``."""
@@ -46,6 +54,10 @@ class Hooks:
     """What step 1 foresees of a unit's upgrade, where there is an old side."""
     findings_in_source: Callable[[Unit], Iterable[Result]] = lambda _unit: ()
     """What is wrong in the topology that a unit was rendered from, and shows in no manifest."""
+    on_started: Callable[[Deployed], None] = lambda _platform: None
+    """Is called once the workloads have started, before any step has used them."""
+    beside_drills: Callable[[], SideWork | None] = lambda: None
+    """Is called once the journeys have been tried, if the machine has room for another cluster."""
     after_last_step: Callable[[], None] = lambda: None
     """Is called while the cluster is still there."""
     settle_values: Callable[[Verification, Earlier], None] = lambda _context, _earlier: None
@@ -170,6 +182,7 @@ class Verification:
         if not is_chosen or (options.shard and options.shard.number > 1):
             return []
         named = [each for each in inventory.scheduled if not options.workloads or each.id in options.workloads]
+        named = [each for each in named if options.wants(CRON_JOBS, each.id)]
         return [cron_job for cron_job in named if not self.scope or cron_job.id in self.scope.drilled]
 
     def say(self, text: str) -> None:

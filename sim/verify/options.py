@@ -15,7 +15,7 @@ from sim.support.settings.objectives import Objective
 from sim.support.settings.project import Project
 from sim.support.settings.supply_settings import SupplySettings
 from sim.support.shard_choice import ShardChoice
-from sim.verify.events.operations import CRON_JOBS
+from sim.verify.events.operations import CRON_JOBS, OF_OLD_CLUSTER
 from sim.verify.images import ImageOptions
 from sim.verify.left_out import LeftOut
 
@@ -66,6 +66,8 @@ class LiveOptions:
     """Those that ``--drills`` names; empty for all."""
     workloads: frozenset[ObjectId] = frozenset()
     """Those that ``--workload`` names; empty for all."""
+    turns: frozenset[tuple[str, ObjectId]] | None = None
+    """If only some findings are measured again: each drill, as ``--drills`` names it, with a workload that it hits."""
     complete: bool = False
     """Whether the drills do without shortcuts: every workload is drilled, and every fault has its full length."""
     jobs: int | None = None
@@ -115,6 +117,14 @@ class LiveOptions:
     @property
     def runs_only_cron_jobs(self) -> bool:
         return self.drills == (CRON_JOBS,) or {workload.kind for workload in self.workloads} == {"CronJob"}
+
+    @property
+    def only_upgrades(self) -> bool:
+        """Whether all the chosen drills run on the old side's cluster."""
+        return bool(self.drills) and OF_OLD_CLUSTER.issuperset(self.drills)
+
+    def wants(self, drill: str, workload: ObjectId) -> bool:
+        return self.turns is None or (drill, workload) in self.turns
 
     @property
     def why_no_cron_jobs(self) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime
 from pathlib import Path
@@ -28,7 +28,7 @@ from sim.verify.report.redacted_paths import with_redacted_paths
 from sim.verify.report.repeat_command import RepeatCommand
 from sim.verify.report.rows import server_rows, unit_rows
 from sim.verify.saved.inputs import Inputs
-from sim.verify.saved.model import OldSide, Saved
+from sim.verify.saved.model import NamedValues, OldSide, Saved
 from sim.verify.saved.writing import save
 from sim.verify.sharding import describe_shard, steps_of_shard
 from sim.verify.sources import Sources
@@ -37,6 +37,7 @@ from sim.verify.steps.table import run_steps
 
 if TYPE_CHECKING:
     from sim.verify.checks.judge import VerifyEvidence
+    from sim.verify.checks.outcome import Changes
     from sim.verify.incremental.tracker import Tracker
     from sim.verify.upgrade.baseline import Baseline, Comparison
 
@@ -73,10 +74,10 @@ class _Prepared:
 
 @dataclass(frozen=True, slots=True)
 class _Outcome:
-    """What the steps have found. ``runs`` are redacted already, and ``old_runs`` are those of the old side."""
+    """What the steps have found. All of it is redacted. ``old`` is None without ``--against``, or after Ctrl-C."""
 
     runs: Sequence[StepRun]
-    old_runs: Sequence[StepRun]
+    old: OldSide | None
     interrupted: bool
 
 
@@ -122,8 +123,7 @@ def _prepare(context: Verification, request: VerifyRequest, on_report: Callable[
         from sim.verify.upgrade.baseline import Comparison  # noqa: PLC0415 - only --against needs it
 
         comparison = Comparison.of(context, request.baseline)
-        upgrade = comparison.upgrade
-        hooks = replace(hooks, predict_upgrade=upgrade.predictions, after_last_step=upgrade.run_control)
+        hooks = comparison.hooks(hooks)
     return _Prepared(replace(context, hooks=hooks), saved, tracker, comparison)
 
 
@@ -152,21 +152,50 @@ def _run(prepared: _Prepared) -> _Outcome:
     """Runs the steps, then those of the old side. However that ends, no secret stays in the report's folder."""
     context, comparison = prepared.context, prepared.comparison
     runs: list[StepRun] = []
-    old_runs: Sequence[StepRun] = ()
+    old = None
     interrupted = False
     try:
-        runs.extend(run_steps(context))  # after Ctrl-C, the list has those before it
+        try:
+            runs.extend(run_steps(context))  # after Ctrl-C, the list has those before it
+            old_runs = comparison.run_old_side() if comparison else ()
+        finally:
+            if comparison:
+                comparison.upgrade.finish()
+                runs = [comparison.upgrade.added_to(run) for run in runs]
         if comparison:
-            old_runs = comparison.old_runs(runs)
+            old = _old_side(prepared, comparison, runs if old_runs is None else old_runs, _redacted(runs))
     except KeyboardInterrupt:
         interrupted = True
         runs += [unfinished_run(step, "Interrupted.") for step in context.steps[len(runs) :]]
     finally:
-        if comparison:
-            runs = [comparison.upgrade.added_to(run) for run in runs]
         safeguard_folder(context.folder)
-    redacted = [replace(run, results=tuple(redacted_results(run.results))) for run in runs]
-    return _Outcome(redacted, old_runs, interrupted)
+    return _Outcome(_redacted(runs), old, interrupted)
+
+
+def _redacted(runs: Iterable[StepRun]) -> list[StepRun]:
+    return [replace(run, results=tuple(redacted_results(run.results))) for run in runs]
+
+
+def _old_side(
+    prepared: _Prepared, comparison: Comparison, old_runs: Sequence[StepRun], runs: Sequence[StepRun]
+) -> OldSide:
+    """The results of what ``--against`` names, once all that seems worse has been measured again."""
+    context = prepared.context
+    evidence = context.state.evidence() if context.state.evidence else None
+    is_whole = all(unit.manifests.is_whole for unit in context.units)
+
+    def side(results: Sequence[Result], by_chance: Collection[tuple[str, str, str]]) -> OldSide:
+        return OldSide(comparison.baseline.name, tuple(results), is_whole, tuple(sorted(by_chance)))
+
+    def changes_with(results: Sequence[Result], by_chance: Collection[tuple[str, str, str]]) -> Changes:
+        against = replace(prepared.saved, old=side(results, by_chance)).report(runs, evidence).against
+        assert against  # noqa: S101 - it has an old side
+        return against.changes
+
+    old = comparison.old_results(old_runs, runs, changes_with)
+    for rule, subject in dict.fromkeys(key[:2] for key in sorted(old.by_chance)):
+        context.note(f"{rule} of {subject} was seen once, and not in two more runs, so it does not count as worse")
+    return side(old.results, old.by_chance)
 
 
 def _conclude(prepared: _Prepared, outcome: _Outcome, *, saves: bool) -> Report:
@@ -185,9 +214,10 @@ def _conclude(prepared: _Prepared, outcome: _Outcome, *, saves: bool) -> Report:
         steps=tuple(stored_runs),
         asked=without_secrets(prepared.saved.asked or ()),
         today=today,
-        old=_old_side(prepared, outcome),
+        old=outcome.old,
         inputs=inputs,
         why_no_inputs=GATE.redact(why_no_inputs),
+        named_values=() if outcome.interrupted else _named_values(prepared, outcome, evidence),
     )
     try:
         if saves:
@@ -197,6 +227,16 @@ def _conclude(prepared: _Prepared, outcome: _Outcome, *, saves: bool) -> Report:
             f"the report could not be written to {context.folder} ({error.strerror}).", next_step="free some disk space"
         ) from error
     return with_redacted_paths(saved.report(outcome.runs, evidence))
+
+
+def _named_values(prepared: _Prepared, outcome: _Outcome, evidence: VerifyEvidence | None) -> tuple[NamedValues, ...]:
+    """The values of charts that the findings are about."""
+    runs = prepared.saved.joined(outcome.runs, evidence)
+    if not any(result.needs_chart_values for result in all_results(runs)):
+        return ()
+    from sim.verify.fixes.named_values import named_values  # noqa: PLC0415 - only a finding in a chart needs it
+
+    return named_values(prepared.context.units, runs)
 
 
 def _inputs(prepared: _Prepared, outcome: _Outcome) -> tuple[Inputs | None, str]:
@@ -308,17 +348,6 @@ def _final_heading(
         timeline=state.stopwatch.spans() if evidence else (),
         since=replace(heading.since, why_all=redact(heading.since.why_all)) if heading.since else None,
         command=replace(heading.command, text=redact(heading.command.text), url=redact(heading.command.url)),
-    )
-
-
-def _old_side(prepared: _Prepared, outcome: _Outcome) -> OldSide | None:
-    """The redacted results of what ``--against`` names; None without that option, or after Ctrl-C."""
-    if prepared.comparison is None or outcome.interrupted:
-        return None
-    return OldSide(
-        name=prepared.comparison.baseline.name,
-        results=tuple(redacted_results(all_results(settled(outcome.old_runs)))),
-        new_is_whole=all(unit.manifests.is_whole for unit in prepared.context.units),
     )
 
 

@@ -18,7 +18,9 @@ if TYPE_CHECKING:
 
 
 @contextmanager
-def baseline_of(against: Sequence[str], sources: Sources, *, deploys: bool) -> Iterator[Baseline | None]:
+def baseline_of(
+    against: Sequence[str], sources: Sources, *, deploys: bool, is_complete: bool = False
+) -> Iterator[Baseline | None]:
     """Yields what ``--against`` names. A revision is checked out for the time of the block. Raises BadInput."""
     if not against:
         yield None
@@ -36,9 +38,9 @@ def baseline_of(against: Sequence[str], sources: Sources, *, deploys: bool) -> I
         raise BadInput("With --context, --against takes an earlier report: sim deploys nothing there.")
     elif len(against) == 1 and not (is_deployment or name == "-" or Path(name).exists()):
         with sources_at_revision(sources, name) as old:
-            yield Baseline(name, sources=old)
+            yield Baseline(name, sources=old, is_drilled_wholly=is_complete)
     else:
-        yield Baseline(name, sources=sources.with_arguments(against, project))
+        yield Baseline(name, sources=sources.with_arguments(against, project), is_drilled_wholly=is_complete)
 
 
 def earlier_report(since: Path | None, against: Sequence[str]) -> Path | None:

@@ -221,8 +221,8 @@ def _part_names(options: VerifyOptions) -> tuple[str, ...]:
 def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Project) -> LiveOptions:
     """Returns the live options that are known before the manifests are read."""
     project.supply.require_kinds(SUPPLIED_KINDS)
-    # A cluster that stays, or that is upgraded, has the manifests' own probes.
-    needs_real_probes = options.complete or options.keep or options.reuse or options.against or options.context_name
+    # A cluster that stays has the manifests' own probes.
+    needs_real_probes = options.complete or options.keep or options.reuse or options.context_name
     return LiveOptions(
         seed=secrets.randbelow(2**31) if options.seed is None else options.seed,
         keep=options.keep,

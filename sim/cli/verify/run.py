@@ -95,8 +95,9 @@ def _with_chosen_cluster(options: VerifyOptions, plan: Plan, progress: Progress)
 
 def _run(options: VerifyOptions, plan: Plan, progress: Progress) -> _Finished:
     """Verifies the manifests, and writes the report into a new folder."""
+    deploys = plan.live.capabilities.deploys_workloads
     with (
-        baseline_of(options.against, plan.sources, deploys=plan.live.capabilities.deploys_workloads) as baseline,
+        baseline_of(options.against, plan.sources, deploys=deploys, is_complete=options.complete) as baseline,
         _report_folder(options.reports) as folder,
     ):
         context = verification_of(options, plan, folder, progress)

@@ -15,7 +15,7 @@ from sim.manifests.pods import may_lead_to_pods
 from sim.result import Step
 from sim.support.object_id import ObjectId
 from sim.support.problems import suggest
-from sim.verify.events.operations import CRON_JOBS
+from sim.verify.events.operations import CRON_JOBS, OF_OLD_CLUSTER
 from sim.verify.options import NO_DRILLS
 
 if TYPE_CHECKING:
@@ -65,8 +65,8 @@ def chosen_drills(options: VerifyOptions, steps: Sequence[Step]) -> tuple[str, .
     drills = {drill.option: drill for drill in DRILLS}
     for name in names or ("",):  # an empty value must not select all
         _require_drill(name, drills, options)
-    if "upgrade" in names and not options.against:
-        raise BadInput("The drill upgrade needs an old version.", next_step="--against REVISION, or --against PATH")
+    for name in sorted(OF_OLD_CLUSTER.intersection(names)) if not options.against else ():
+        raise BadInput(f"The drill {name} needs an old version.", next_step="--against REVISION, or --against PATH")
     return names
 
 

@@ -30,6 +30,10 @@ _FAR_AHEAD = 900_000_000
 """Added to a number, it gives one that no sequence has reached, and that still fits into 32 bits."""
 
 
+class ReadFailedError(RigError):
+    """A journey's read has got an answer that says nothing about a write."""
+
+
 class WriteCounter(Protocol):
     @property
     def reads_one_by_one(self) -> bool:
@@ -125,7 +129,7 @@ class ReadCounter:
             self._shapes.add(shape)
         is_gone = status in _GONE and not answer.was_redirected
         if answer.response.failure or not (shape in self._shapes or is_gone):
-            raise RigError(self.last_answer)
+            raise ReadFailedError(self.last_answer)
         return answer
 
     def _occurrences(self, answer: JourneyResponse, values: Values) -> int:

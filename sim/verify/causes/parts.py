@@ -16,6 +16,7 @@ _OF_ONE_APPLICATION = frozenset(
     | {"journey-fails", "journey-loses-writes", "journey-repeats-writes", "journey-writes-stuck"}
     | {"upgrade-does-not-finish", "upgrade-breaks-requests", "upgrade-loses-data"}
     | {"upgrade-repeats-writes", "upgrade-leaves-writes-stuck", "upgrade-leaves-pods-failing"}
+    | {"rollback-fails", "rollback-loses-data", "rollback-repeats-writes", "rollback-leaves-writes-stuck"}
 )
 """Rules that report a symptom. That two workloads have it says nothing about what either needs."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Hashable, Sequence
+from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from sim.facts import Problem
@@ -13,14 +13,17 @@ from sim.verdict import Status
 from sim.verify.checks.isolated import buckets
 from sim.verify.checks.left_out import left_out_rule
 from sim.verify.checks.outcome import Changes, no_evidence
-from sim.verify.checks.predicted import upgrade
+from sim.verify.checks.predicted.readiness import EARLY_TRAFFIC
+from sim.verify.checks.predicted.upgrade import is_of_the_change
 from sim.verify.checks.starts.objects import NOT_APPLIED
 from sim.verify.checks.starts.workloads import CRASHED_FIRST, RESTARTED
 from sim.verify.checks.survives import availability, drain, recovery
 from sim.verify.checks.survives.data import durability
-from sim.verify.checks.survives.journeys.rules import JOURNEY_FAILS
+from sim.verify.checks.survives.journeys.rules import IN_DRILLS, IN_ROLLBACK, IN_UPGRADE, JOURNEY_FAILS
+from sim.verify.checks.survives.upgrade.services import DOWNTIME
 from sim.verify.checks.symptoms.rules import ONLY_FAULTS
 from sim.verify.earlier_releases import released_wording
+from sim.verify.events.drill_names import DELETED, DRAINED, EVICTED, ROLLOUT
 
 # kustomize ends the name of a generated Secret or ConfigMap with a hash of its content.
 _HASH = re.compile(r"^((?:Secret|ConfigMap) .*)-[2456789bcdfghkmt]{10}$")
@@ -36,6 +39,20 @@ _NEVER_PASS = frozenset(
     for rule in rules
 )
 """The rules of the live steps that report faults only."""
+IN_ANY_ROLLOUT: Mapping[str, frozenset[str]] = {
+    rule.name: frozenset(same.name for same in in_a_rollout)
+    for rules, in_a_rollout in (
+        ((IN_UPGRADE.lost, IN_ROLLBACK.lost), (IN_DRILLS.lost, durability.WRITES_LOST)),
+        ((IN_UPGRADE.repeated, IN_ROLLBACK.repeated), (IN_DRILLS.repeated,)),
+        ((IN_UPGRADE.stuck, IN_ROLLBACK.stuck), (IN_DRILLS.stuck,)),
+        ((DOWNTIME,), (EARLY_TRAFFIC,)),
+    )
+    for rule in rules
+}
+"""A rule of the upgrade or the rollback → those by which a plain restart of the same workloads shows the same."""
+_GRACEFUL = frozenset({ROLLOUT, DELETED, DRAINED, EVICTED})
+_LOSS_FACTOR, _LOSS_SHARE = 3, 0.1
+"""An upgrade that loses more than both, of a rollout's loss and of its own writes, has a fault of its own."""
 _ENDS_THE_DRILLS = frozenset({durability.WRITES_LOST.name, recovery.NO_RETURN.name})
 
 
@@ -45,6 +62,7 @@ class _Side:
     def __init__(self, results: Sequence[Result]) -> None:
         self._by_rule_and_subject: dict[tuple[str, str], list[Result]] = defaultdict(list)
         self._failed_rules: set[str] = set()
+        self._failures = [result for result in results if result.status is Status.FAIL]
         self._blind_steps: set[Step] = set()
         self._partial_steps: set[Step] = set()
         self._judged_steps: set[Step] = set()
@@ -80,6 +98,17 @@ class _Side:
         if not result.subject:
             return _rule_of(result) in self._failed_rules
         return bool(self.results_like(result, Status.FAIL))
+
+    def same_in_a_rollout(self, of_upgrade: Result) -> Result | None:
+        """Its failure in a plain restart that explains that one, if it has any."""
+        restarted = set(of_upgrade.facts.restarted)
+        for failure in self._failures:
+            is_alike = failure.rule.name in IN_ANY_ROLLOUT.get(of_upgrade.rule.name, ())
+            is_there = not restarted.isdisjoint({failure.subject, *failure.facts.faulted})
+            is_graceful = not _GRACEFUL.isdisjoint({*failure.facts.drills, failure.aspect})
+            if is_alike and is_there and is_graceful and not _loses_far_more(of_upgrade, failure):
+                return failure
+        return None
 
     def could_not_judge(self, result: Result) -> bool:
         is_left_out = result.rule.step in self._partial_steps and not self.results_like(
@@ -128,7 +157,9 @@ class _Comparison:
 
     def add_new(self, failure: Result) -> None:
         is_doubtful = self.old.could_not_judge(failure) or self.old.ran_another_image(failure)
-        if is_doubtful and not _is_of_the_change(failure):
+        if self.old.same_in_a_rollout(failure):
+            self.unchanged += 1
+        elif is_doubtful and not is_of_the_change(failure):
             self.undecided.append(_with_evidence(failure, "this could not be evaluated for the old version"))
         else:
             self.worse.append(failure)
@@ -159,10 +190,17 @@ class _Comparison:
             self.better.append(failure)
 
 
-def compare_results(old: Sequence[Result], new: Sequence[Result], *, new_is_whole: bool = True) -> Changes:
+def compare_results(
+    old: Sequence[Result],
+    new: Sequence[Result],
+    *,
+    new_is_whole: bool = True,
+    by_chance: Collection[tuple[str, str, str]] = (),
+) -> Changes:
     """Pairs the failures of both sides, and says what has changed. Evidence that has disappeared is never better.
 
     Without ``new_is_whole``, parts of the new side could not be read: a finding that is gone is then no progress.
+    ``by_chance``: the keys of the new side's failures that did not repeat.
     """
     by_message = any(result.facts.from_sentences for result in (*old, *new))
     old, new = _comparable(old, new, by_message=by_message)
@@ -172,7 +210,7 @@ def compare_results(old: Sequence[Result], new: Sequence[Result], *, new_is_whol
     pairs, gone = _paired_failures(old, new, by_message=by_message)
     echoes = _echoes(pairs, old_side)
     for before, now in pairs:
-        if now.accepted or now in echoes:
+        if now.accepted or now in echoes or now.key in by_chance:
             continue
         if now.severity is Severity.NOTE:
             comparison.add_note(before, now)
@@ -203,7 +241,7 @@ def _comparable(old: Sequence[Result], new: Sequence[Result], *, by_message: boo
 
     old_reasons = {reason(result) for result in old if _is_unchecked(result)}
     return (
-        [result for result in old if not _is_unchecked(result) and not _is_of_the_change(result)],
+        [result for result in old if not _is_unchecked(result) and not is_of_the_change(result)],
         [result for result in new if not (_is_unchecked(result) and reason(result) in old_reasons)],
     )
 
@@ -253,12 +291,9 @@ def _is_news(unknown: Result, old: _Side) -> bool:
     return (unknown.origin is Origin.STAND_IN and has_passed) or old.has_failure(unknown)
 
 
-def _is_of_the_change(result: Result) -> bool:
-    """Whether it is about the upgrade itself.
-
-    Such a failure is worse whatever the old side shows. One in an earlier report was of another change.
-    """
-    return result.rule.name.startswith(upgrade.PREFIX)
+def _loses_far_more(of_upgrade: Result, in_a_rollout: Result) -> bool:
+    lost, examined = (of_upgrade.numbers.get(name, 0) for name in ("lost", "acknowledged"))
+    return lost > max(_LOSS_FACTOR * in_a_rollout.numbers.get("lost", 0), _LOSS_SHARE * examined)
 
 
 def _needs_an_object(note: Result) -> bool:

@@ -26,7 +26,7 @@ from sim.verify.checks.operated import with_operators_advice
 from sim.verify.checks.outcome import counted_status, is_measurement
 from sim.verify.checks.starts.judge import judge_starts
 from sim.verify.checks.starts.running import Running
-from sim.verify.checks.subjects import is_shared
+from sim.verify.checks.subjects import Subjects, is_shared
 from sim.verify.checks.supplied import about_applications
 from sim.verify.checks.survives.attempts import all_attempt_observations, finished_attempts, judge_all_attempts
 from sim.verify.checks.survives.clients.cascades import judge_cascades
@@ -54,6 +54,8 @@ from sim.verify.checks.survives.journeys.sole_stores import with_sole_stores
 from sim.verify.checks.survives.same_shape import judge_with_same_shapes
 from sim.verify.checks.survives.sigterm import judge_stopping
 from sim.verify.checks.survives.upgrade.judge import judge_upgrade
+from sim.verify.checks.survives.upgrade.rollback import as_rollback, judge_rollback
+from sim.verify.checks.survives.upgrade.side_effects import judge_costs
 from sim.verify.checks.survives.workloads import judge_survives
 from sim.verify.checks.symptoms.account import judge_symptoms
 from sim.verify.checks.symptoms.after_upgrade import judge_after_upgrade
@@ -144,7 +146,9 @@ def _routes_and_symptoms(
     reporting_step = {end.part: end.step for end in WatchEnded.all_in(evidence.observations)}
     if not routes and step.number not in reporting_step.values():
         return []
-    observations = [observation for observation in evidence.observations if observation.scenario != ops.UPGRADE]
+    observations = [
+        observation for observation in evidence.observations if observation.scenario not in ops.OF_OLD_CLUSTER
+    ]
     running = Running(observations, evidence.inventory)
     results = list(judge_routes(routes, running))
     if not reporting_step:
@@ -159,6 +163,9 @@ def _routes_and_symptoms(
         results += judge_refused_clients(observations, running.subjects, [*explanations, *symptoms])
     if reporting_step.get(ops.UPGRADE) == step.number:
         results += judge_after_upgrade(evidence.of_part(ops.UPGRADE), running, [*explanations, *symptoms])
+    if reporting_step.get(ops.ROLLBACK) == step.number:
+        known = [*explanations, *symptoms, *results]
+        results += as_rollback(judge_after_upgrade(evidence.of_part(ops.ROLLBACK), running, known))
     return results
 
 
@@ -179,7 +186,15 @@ def _results_of_checks(step: Step, steps: Sequence[Step], evidence: VerifyEviden
     why = _why_no_evidence(step, steps, evidence, results)
     if why:
         results.append(no_evidence_result(step, why))
+    if step is step_of_costs(steps):  # they are no evidence for that step's own question
+        costs = judge_costs(evidence.of_part(ops.COSTS), Subjects(evidence.inventory))
+        results += (replace(cost, rule=replace(cost.rule, step=step)) for cost in costs)
     return results
+
+
+def step_of_costs(steps: Sequence[Step]) -> Step | None:
+    """The step that reports what the new version of ``--against`` costs."""
+    return next((step for step in (Step.SURVIVES, Step.FAST) if step in steps), None)
 
 
 def _has_begun(step: Step, evidence: VerifyEvidence) -> bool:
@@ -220,8 +235,9 @@ def _judge_drills(evidence: VerifyEvidence) -> Iterator[Result]:
         judge = partial(_judge_drills_and_same_shapes, inventory, finished_attempts(drilled))
         yield from judge_all_attempts(judge, [*started, *drilled])
     yield from judge_cron_jobs([*started, *evidence.of_part(ops.CRON_JOBS)], inventory)
-    yield from judge_upgrade(upgraded, inventory)
-    yield from judge_journeys(upgraded, inventory)
+    of_upgrade = [*judge_upgrade(upgraded, inventory), *judge_journeys(upgraded, inventory)]
+    yield from of_upgrade
+    yield from judge_rollback([*upgraded, *evidence.of_part(ops.ROLLBACK)], inventory, of_upgrade)
 
 
 def _judge_drills_and_same_shapes(

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from enum import IntEnum
 
 from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.discover.workload_names import shortest_name
 from sim.result import LIVE_STEPS, Result, Step
+from sim.support.object_id import ObjectId
 from sim.verdict import Status
 from sim.verify.checks.judge import VerifyEvidence
 from sim.verify.checks.outcome import Repeat
-from sim.verify.checks.predicted.upgrade import PREFIX as OF_AN_UPGRADE
+from sim.verify.checks.predicted.upgrade import OF_ROLLBACK, is_of_the_change
 from sim.verify.checks.survives import cron_jobs
 from sim.verify.checks.survives.attempts import last_attempts
 from sim.verify.checks.survives.turns import all_needs
@@ -42,14 +44,27 @@ DRILLS_OF: Mapping[str, tuple[str, ...]] = {
 """By rule, the drills that measure it, as ``--drills`` names them. A result's facts may name another."""
 
 
+Turns = frozenset[tuple[str, ObjectId]]
+"""Each a drill, as ``--drills`` names it, with a workload that it hits."""
+
+
+class Breadth(IntEnum):
+    """How much of step 5 measures a finding again."""
+
+    ONE_TURN = 1
+    ITS_DRILLS = 2
+    """All that have shown it, or usually do."""
+    ALL_DRILLS = 3
+
+
 def repeats_in(evidence: VerifyEvidence, results: Iterable[Result]) -> tuple[Repeat, ...]:
     """A repeat for each failure of a live step."""
-    finder = _RepeatFinder(evidence)
+    finder = RepeatFinder(evidence)
     failures = (result for result in results if result.status is Status.FAIL and result.rule.step in LIVE_STEPS)
     return tuple(map(finder.repeat_of, failures))
 
 
-class _RepeatFinder:
+class RepeatFinder:
     def __init__(self, evidence: VerifyEvidence) -> None:
         inventory = evidence.inventory
         turns = TurnEnd.all_in(last_attempts(evidence.observations))
@@ -59,16 +74,17 @@ class _RepeatFinder:
             str(service.id): {str(workload.id) for workload in service.workloads} for service in inventory.services
         }
         written = {str(workload.id): workload.created_for or workload.id for workload in inventory.workloads}
+        self._ids = {str(workload.id): workload.id for workload in inventory.workloads}
         ids = list(written.values())
         self._names = {subject: shortest_name(object_id, ids) for subject, object_id in written.items()}
 
     def repeat_of(self, result: Result) -> Repeat:
-        if result.rule.name.startswith(OF_AN_UPGRADE):
-            return Repeat(result.key, Step.SURVIVES, ops.UPGRADE)
+        if is_of_the_change(result):
+            direction = ops.ROLLBACK if result.rule.name.startswith(OF_ROLLBACK) else ops.UPGRADE
+            return Repeat(result.key, Step.SURVIVES, direction)
         if result.rule in {cron_jobs.FAILS, cron_jobs.DELETES_DATA}:
             return Repeat(result.key, Step.SURVIVES, ops.CRON_JOBS, (self._names[result.subject],))
-        workloads = self._behind_service.get(result.subject, {result.subject})
-        concerned = workloads | set(result.facts.faulted) | self._needs.get(result.subject, set())
+        workloads, concerned = self._concerned(result)
         turns = [turn for turn in self._turns if not concerned.isdisjoint(turn.hit)]
         if result.rule.step is not Step.SURVIVES or not turns:
             return Repeat(result.key, result.rule.step)
@@ -83,6 +99,38 @@ class _RepeatFinder:
         # Only the outage shows which paths do without the server that hangs.
         drill = "outage,hang" if (result.rule.name, turn.option) == ("collateral-failure", "hang") else turn.option
         return Repeat(result.key, Step.SURVIVES, drill=drill or "", workloads=names)
+
+    def turns_for(self, result: Result, breadth: Breadth) -> Turns:
+        """Those that measure it again. For a finding of an upgrade, they only restart its workloads."""
+        if result.facts.restarted:
+            restarts = _REPLACING[:2] if breadth is Breadth.ONE_TURN else _REPLACING
+            return self._pairs(restarts, result.facts.restarted)
+        if result.rule.step is not Step.SURVIVES:
+            return frozenset()
+        if result.subject.startswith("CronJob "):
+            return self._pairs([ops.CRON_JOBS], [result.subject])
+        workloads, concerned = self._concerned(result)
+        usual = DRILLS_OF.get(result.rule.name, ())
+        turns = [turn for turn in self._turns if not concerned.isdisjoint(turn.hit)]
+        if not any(workloads.intersection(turn.hit) for turn in turns) and result.facts.drills:
+            # Another workload of the same shape was drilled in its place.
+            own = (turn.option or "" for turn in self._turns if turn.part in result.facts.drills)
+            return self._pairs({*own, *usual}, concerned)
+        if turns and breadth is not Breadth.ALL_DRILLS:
+            first = _most_significant(result, turns, workloads)
+            others = [turn for turn in turns if turn.part in result.facts.drills or turn.option in usual]
+            turns = [first, *others] if breadth is Breadth.ITS_DRILLS else [first]
+        pairs = {pair for turn in turns for pair in self._pairs([turn.option or ""], concerned.intersection(turn.hit))}
+        hung = (workload for drill, workload in pairs if drill == "hang")
+        return frozenset({*pairs, *(("outage", workload) for workload in hung)})  # as for the command that repeats it
+
+    def _concerned(self, result: Result) -> tuple[set[str], set[str]]:
+        """Its own workloads; and those with the ones whose faults may have caused it."""
+        workloads = self._behind_service.get(result.subject, {result.subject})
+        return workloads, workloads | set(result.facts.faulted) | self._needs.get(result.subject, set())
+
+    def _pairs(self, drills: Iterable[str], subjects: Collection[str]) -> Turns:
+        return frozenset((drill, self._ids[each]) for drill in drills for each in subjects if each in self._ids)
 
 
 def _most_significant(result: Result, turns: Sequence[TurnEnd], workloads: set[str]) -> TurnEnd:

@@ -84,7 +84,7 @@ class AdaptedManifests:
 
     def _create(self, applier: Applier, object_id: ObjectId, deadline_s: float) -> Object:
         self.platform.view.done_jobs.discard(object_id)
-        create = partial(applier.create, self.without_ttl(object_id, self.objects[object_id]))
+        create = partial(applier.create, self.withholding_ttl(object_id, self.objects[object_id]))
         return poll(create, self.platform.recorder.clock, deadline_s=deadline_s, retry=Refused)
 
     def release_jobs(self) -> None:
@@ -94,13 +94,13 @@ class AdaptedManifests:
             with suppress(Refused):  # it is not there, or your cluster does not let sim patch Jobs
                 self.platform.cluster.api.patch(JOBS, job.created_in, job.name, {"spec": {_TTL: ttl_s}})
 
-    def without_ttl(self, object_id: ObjectId, body: Object) -> Object:
+    def withholding_ttl(self, object_id: ObjectId, body: Object) -> Object:
         """A Job without its TTL: it might delete itself before sim has seen how it ended."""
         ttl_s = at(body, "spec", _TTL)
         if object_id.kind != JOBS.kind or not isinstance(ttl_s, int) or ttl_s < 0:
             return body
         self._withheld_ttls_s[object_id] = ttl_s
-        return body | {"spec": {key: value for key, value in body["spec"].items() if key != _TTL}}
+        return without_ttl(body)
 
     def require_admission(self, object_id: ObjectId, refusal: str) -> None:
         """Raises RigError if the refusal comes from a quota or a policy of the cluster, not from the manifests."""
@@ -133,6 +133,12 @@ class AdaptedManifests:
                 no_operator=no_kind and not is_built_in,
             )
         )
+
+
+def without_ttl(body: Object) -> Object:
+    if body["kind"] != JOBS.kind or at(body, "spec", _TTL) is None:
+        return body
+    return body | {"spec": {key: value for key, value in body["spec"].items() if key != _TTL}}
 
 
 def defined_kinds(objects: Iterable[Object]) -> set[str]:

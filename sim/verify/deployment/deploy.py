@@ -108,6 +108,7 @@ def deployed(context: Verification) -> Iterator[Deployed]:
         if cluster.capabilities.deploys_workloads:
             inspect_servers(platform)
         state.is_deployed = True
+        context.hooks.on_started(platform)
         if cluster.kept:
             context.hooks.on_deployed(context, platform)
         yield platform

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from sim.cluster.shared.consent import Consent
@@ -40,6 +40,8 @@ def plan(
     workloads: Sequence[Workload],
     named: Collection[ObjectId] = (),
     scope: Scope | None = None,
+    *,
+    is_wanted: Callable[[str, ObjectId], bool] = lambda _drill, _workload: True,
 ) -> list[Planned]:
     """Chooses the targets of each drill. If some workloads are ``named``, only those and their supplied servers."""
     if named:
@@ -49,7 +51,8 @@ def plan(
     replaced: set[ObjectId] = set()
     for drill in drills:
         in_scope = [workload for workload in workloads if not scope or scope.hits(drill.option, workload.id)]
-        drill_plan = _plan_drill(drill, survey, in_scope, replaced)
+        wanted = [workload for workload in in_scope if is_wanted(drill.option, workload.id)]
+        drill_plan = _plan_drill(drill, survey, wanted, replaced)
         planned.append(drill_plan)
         if drill.facts.replaces_pod:
             replaced |= _wholly_replaced(survey, drill_plan.targets)

@@ -42,6 +42,7 @@ DRILLS = (
     memory.DRILL,
     power_loss.DRILL,
     upgrade.DRILL,
+    upgrade.ROLLBACK,
 )
 
 

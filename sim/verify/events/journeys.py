@@ -101,6 +101,8 @@ class JourneyCounted(Event):
     """False if the writes that were sent after the drill have not arrived, either."""
     refusal: str = ""
     """Why no write was acknowledged any more after the drill; empty if one was."""
+    read_fails: bool = False
+    """They could not be counted, since the journey's read kept getting an error."""
     idleness: Idleness | None = None
     """Of the workers among those that were hit."""
     waited_s: float = 0.0

@@ -1,4 +1,4 @@
-"""The events of the drill ``upgrade``."""
+"""The events of the drills ``upgrade`` and ``rollback``."""
 
 from __future__ import annotations
 
@@ -164,3 +164,49 @@ class Answers(Event):
     op = ops.ANSWERS
 
     failing: FailingAnswer | None = field(default=None, metadata=inline_for(Outcome.FAILED, Outcome.INDETERMINATE))
+
+
+@dataclass(frozen=True, kw_only=True)
+class Gone(Event):
+    """Something that has served before the upgrade, and does not after it."""
+
+    op = ops.GONE
+
+    what: str
+    aspect: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class SettingsChanged(Event):
+    """The variables and files of a workload that the upgrade changes. OK if it has replaced the pods, too."""
+
+    op = ops.SETTINGS_CHANGED
+
+    names: tuple[str, ...]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Recreated(Event):
+    """An object that has another UID after the upgrade."""
+
+    op = ops.RECREATED
+
+    hook: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class RequestCost(Record):
+    path: str
+    old_cpu_ms: float
+    new_cpu_ms: float
+
+
+@dataclass(frozen=True, kw_only=True)
+class CostCompared(Event):
+    """What one pod of a program has taken in each version."""
+
+    op = ops.COST
+
+    requests: tuple[RequestCost, ...]
+    old_memory_mib: float
+    new_memory_mib: float

@@ -215,7 +215,7 @@ class Prover:
         drills = tuple(option for option in dict.fromkeys(options.values()) if option in needed)
         if not drills and any(finding.rule.step is Step.SURVIVES for finding in measured):
             drills = chosen or tuple(dict.fromkeys(options.values()))
-        return (*(drill for drill in drills if drill != ops.UPGRADE), ops.UPGRADE)
+        return (*(drill for drill in drills if drill not in ops.OF_OLD_CLUSTER), ops.UPGRADE)
 
     def _sift(
         self,
@@ -319,7 +319,8 @@ class Prover:
             with with_head_start(new, old) as first:
                 runs = list(run_steps(replace(first, hooks=replace(first.hooks, after_last_step=upgrade.run_control))))
             if upgrade.can_run:
-                list(run_steps(replace(old, hooks=replace(old.hooks, after_last_step=upgrade.run_upgrade))))
+                list(run_steps(replace(old, hooks=replace(old.hooks, after_last_step=partial(upgrade.run_on, old)))))
+        upgrade.finish()
         return self._trial(new, [upgrade.added_to(run) for run in runs])
 
     def _trial(self, copy: Verification, runs: Sequence[StepRun]) -> FixTrial:

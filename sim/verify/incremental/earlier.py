@@ -13,7 +13,7 @@ from sim.servers.discovered.container import FieldPath
 from sim.support.object_id import ObjectId
 from sim.verdict import Status
 from sim.verify.checks.outcome import Covered, Repeat
-from sim.verify.checks.predicted.upgrade import PREFIX as OF_AN_UPGRADE
+from sim.verify.checks.predicted.upgrade import is_of_the_change
 from sim.verify.incremental.choice import is_undecided
 from sim.verify.incremental.digests import KEY_VARIABLE
 from sim.verify.incremental.relations import Relations
@@ -119,7 +119,7 @@ def _require_the_same(was: Inputs, now: Inputs) -> None:
 def _live_results(runs: Iterable[StepRun]) -> list[Result]:
     """The results of the steps on a cluster, without those about an upgrade."""
     results = (result for run in runs if run.step in LIVE_STEPS for result in run.results)
-    return [result for result in results if not result.rule.name.startswith(OF_AN_UPGRADE)]
+    return [result for result in results if not is_of_the_change(result)]
 
 
 def _require_finished_steps(results: Iterable[Result]) -> None:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from sim.result import Step
 from sim.verify.checks.outcome import Repeat
-from sim.verify.events.operations import CRON_JOBS, UPGRADE
+from sim.verify.events.operations import CRON_JOBS, OF_OLD_CLUSTER
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +37,7 @@ class RepeatCommand:
         if repeat.workloads:
             parts.append(f"--workload {shlex.quote(','.join(repeat.workloads))}")
         parts.append(f"--seed {seed}")
-        if repeat.drill == UPGRADE:
+        if repeat.drill in OF_OLD_CLUSTER:
             parts.append(self.old_side)
         elif self.keeps and repeat.drill != CRON_JOBS:  # they run on no cluster that was kept
             parts.append("--keep --reuse")

@@ -79,7 +79,12 @@ def merge_folders(folders: Sequence[Path], *, strict: bool = False) -> Merged:
         interrupted=False,
         timeline=timeline,
     )
-    saved = replace(first.saved, heading=heading, steps=tuple(_step_of_all(step, shards) for step in all_shards.steps))
+    saved = replace(
+        first.saved,
+        heading=heading,
+        steps=tuple(_step_of_all(step, shards) for step in all_shards.steps),
+        named_values=tuple(chain.from_iterable(shard.saved.named_values for shard in shards)),
+    )
     evidence = first.evidence and VerifyEvidence.from_history(
         history, first.evidence.inventory, first.evidence.topology
     )

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from sim.acceptance import Acceptance
 from sim.manifests.units.guesses import Guessed, without_guessed_errors
-from sim.result import Result, StepRun, all_results
+from sim.result import ChartValue, Result, StepRun, all_results
 from sim.verdict import Entry, Status
 from sim.verify.checks.acceptance import with_acceptances
 from sim.verify.checks.entries import Asked, closed, with_accepted
@@ -32,6 +32,22 @@ class OldSide:
     name: str
     results: tuple[Result, ...]
     new_is_whole: bool
+    by_chance: tuple[tuple[str, str, str], ...] = ()
+    """The keys of the new side's findings that did not repeat."""
+
+
+@dataclass(frozen=True, slots=True)
+class NamedValues:
+    """The values of a chart for one finding. They are stored, because it takes the chart to find them."""
+
+    key: tuple[str, str, str]
+    units: tuple[str, ...]
+    path: tuple[str | int, ...]
+    values: tuple[ChartValue, ...]
+
+    @classmethod
+    def of(cls, finding: Result, values: tuple[ChartValue, ...]) -> NamedValues:
+        return cls(finding.key, finding.units, finding.place.path, values)
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,6 +72,7 @@ class Saved:
     """By unit."""
     asked: tuple[Asked, ...] | None = None
     """None while the run lasts, and in the report of a release before 0.8."""
+    named_values: tuple[NamedValues, ...] = ()
 
     def joined(self, runs: Sequence[StepRun], evidence: VerifyEvidence | None) -> Sequence[StepRun]:
         """The steps, with the results that are carried over."""
@@ -85,7 +102,7 @@ class Saved:
 
     def report(self, runs: Sequence[StepRun], evidence: VerifyEvidence | None) -> Report:
         """The report of these steps, with accepted findings, the comparison, the coverage and the pictures' data."""
-        joined = self.joined(runs, evidence)
+        joined = self._with_chart_values(self.joined(runs, evidence))
         results = all_results(self._with_acceptances(settled(joined)))
         steps, entries = self.decided(joined, evidence)
         report = replace(
@@ -127,6 +144,17 @@ class Saved:
             of_this_shard.append(replace(asked, needs_a_drill=False, is_left_out=is_left_out))
         return of_this_shard
 
+    def _with_chart_values(self, runs: Sequence[StepRun]) -> Sequence[StepRun]:
+        if not self.named_values:
+            return runs
+        values = {(named.key, named.units, named.path): named.values for named in self.named_values}
+
+        def with_values(result: Result) -> Result:
+            named = values.get((result.key, result.units, result.place.path))
+            return replace(result, chart_values=named) if named and result.status is Status.FAIL else result
+
+        return [replace(run, results=tuple(map(with_values, run.results))) for run in runs]
+
     def _with_acceptances(self, runs: Sequence[StepRun]) -> tuple[StepRun, ...]:
         """Marks the results that ``sim-accepted.yaml`` accepts."""
         if not self.acceptances:
@@ -144,7 +172,8 @@ class Saved:
             return None
         from sim.verify.checks.against import compare_results  # noqa: PLC0415 - only --against needs it
 
-        changes = compare_results(self.old.results, results, new_is_whole=self.old.new_is_whole)
+        old = self.old
+        changes = compare_results(old.results, results, new_is_whole=old.new_is_whole, by_chance=old.by_chance)
         judged = without_guessed_errors(changes.worse, self.guessed)
         worse = tuple(result for result in judged if result.status is Status.FAIL)
         guessed = [result for result in judged if result.status is Status.UNKNOWN]

@@ -34,7 +34,7 @@ _WATCH_ALONE_S = 35.0
 def working_journeys(context: Verification) -> Iterator[Journeys]:
     """Tries the journeys, and yields those that work. For ``context.once``: a setup may work only the first time."""
     platform, options = context.once(deployed), context.options
-    is_for_drills = Step.SURVIVES in context.steps and options.drills != (ops.UPGRADE,)
+    is_for_drills = Step.SURVIVES in context.steps and not options.only_upgrades
     recorder = platform.recorder.of(ops.SURVIVES if is_for_drills else ops.FAST)
     wanted = options.journeys if is_for_drills else options.left_out.remaining_journeys(options.project.journeys)
     with tried_journeys(platform, recorder, wanted, options.consent) as journeys:

@@ -15,7 +15,7 @@ from sim.errors import RigError, SimError
 from sim.result import Result, Step
 from sim.support.wording import listed
 from sim.verify.cluster.deployed import Deployed
-from sim.verify.context import Hooks, RunState, Verification
+from sim.verify.context import Hooks, RunState, SideWork, Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.deployment.image_supply import images_under_way
 from sim.verify.deployment.operators.preparation import operators_under_way
@@ -39,6 +39,8 @@ from sim.verify.steps.interim import judged_so_far
 from sim.verify.steps.results import results_of
 
 _POLL_S = 0.1
+_SIDE_WORK = -1
+"""Its number among the further copies."""
 
 
 def count_copies(context: Verification, turns: Sequence[ScheduledTurn]) -> int:
@@ -90,6 +92,7 @@ class Copies:
     first_site: Future[DrillSite] = field(default_factory=Future)
     _copies: list[_Copy] = field(default_factory=list)
     _threads: list[threading.Thread] = field(default_factory=list)
+    _side_work: SideWork | None = None
     _cores: CoreWatch = field(default_factory=CoreWatch)
 
     @property
@@ -106,6 +109,31 @@ class Copies:
             thread = threading.Thread(target=copy.live, name=f"copy {state.copy}", daemon=True)
             thread.start()
             self._threads.append(thread)
+
+    def start_side_work(self) -> None:
+        """It counts as a copy: what it may have disturbed is measured again once it is gone."""
+        context, schedule = self.context, self.schedule
+        room = most_clusters(context)
+        if room <= 1 or (work := context.hooks.beside_drills()) is None:
+            return
+
+        def run() -> None:
+            try:
+                work.run()
+            finally:
+                schedule.further_copies.discard(_SIDE_WORK)
+
+        self._side_work, self.most = work, min(self.most, room if context.options.jobs else room - 1)
+        schedule.has_copies = True
+        schedule.further_copies.add(_SIDE_WORK)
+        self._threads.append(threading.Thread(target=run, name="beside the drills", daemon=True))
+        self._threads[-1].start()
+
+    def await_side_work(self) -> None:
+        if _SIDE_WORK in self.schedule.further_copies:
+            self.context.say("waiting for the old version's cluster")
+            self._cancel_copies()
+            self.await_removal()
 
     def add_where_there_is_room(self) -> None:
         """Is called again and again while the drills run. A copy that was given up is not replaced."""
@@ -133,6 +161,11 @@ class Copies:
                     copy.cancel()
 
     def cancel_all(self) -> None:
+        self._cancel_copies()
+        if self._side_work and _SIDE_WORK in self.schedule.further_copies:
+            self._side_work.cancel()
+
+    def _cancel_copies(self) -> None:
         self.schedule.may_get_copies = False
         for copy in self._copies:
             copy.cancel()

@@ -10,14 +10,13 @@ from sim.result import Origin, Result, Step, StepRun, unfinished
 from sim.support.gated_output import write_gated
 from sim.support.redaction import GATE
 from sim.verify.context import Verification
-from sim.verify.events import operations as ops
 
 StepFunction = Callable[[Verification], Iterable[Result]]
 
 
 def accounting_step(context: Verification) -> Step:
     """Returns the live step that reports routes and symptoms. An upgrade's old side may not have step 5."""
-    if Step.SURVIVES in context.steps and context.options.drills != (ops.UPGRADE,):
+    if Step.SURVIVES in context.steps and not context.options.only_upgrades:
         return Step.SURVIVES
     return Step.STARTS if Step.STARTS in context.steps else context.steps[-1]
 

@@ -62,7 +62,7 @@ Representatives = Mapping[ObjectId, ObjectId]
 def survives(context: Verification) -> None:
     """Drills the workloads that run, and writes to the history what their data and their clients go through."""
     platform, options = context.once(deployed), context.options
-    if options.drills == (ops.UPGRADE,):  # it runs on the old side's cluster
+    if options.only_upgrades:
         return
     _record_missing_permissions(platform, options.drills)
     if not platform.cluster.capabilities.may_change_workloads:
@@ -79,10 +79,12 @@ def survives(context: Verification) -> None:
         journeys = context.once(working_journeys)
         if options.journeys:
             tell_so_far(Step.SURVIVES, context)
+        copies.start_side_work()
         with _prepared_for_drills(context, running, journeys, grouping, progress.schedule) as site:
             if site:
                 _run_tracks(site, copies, progress)
                 platform.stopwatch.begin(RunPhase.CHECKING, "the drills' results")
+        copies.await_side_work()
 
 
 def _allowed_drills(options: LiveOptions) -> list[Drill]:
@@ -241,10 +243,10 @@ def _plan(
     One stands for another only if sim has deployed both: in the user's cluster they differ in their data.
     """
     options, scope = context.options, context.scope
-    planned = plan(drills, survey, running, options.workloads, scope)
+    planned = plan(drills, survey, running, options.workloads, scope, is_wanted=options.wants)
     if not platform.cluster.capabilities.deploys_workloads:
         return _safe_for_existing_data(planned, platform, survey, running), {}
-    if options.complete:
+    if options.complete or options.turns is not None:
         return planned, {}
     drilled_in_full = [workload for workload in _hit_by(planned) if not scope or workload.id in scope.drilled]
     return keep_one_per_shape(planned, survey, representatives(survey, drilled_in_full, platform.provided))

@@ -62,14 +62,14 @@ STEPS: Mapping[Step, StepFunction] = {
 }
 
 
-def run_steps(context: Verification) -> Iterator[StepRun]:
+def run_steps(context: Verification, *, accounts_for_symptoms: bool = True) -> Iterator[StepRun]:
     """Runs the selected steps in their order, and then removes what they have started.
 
     A step that is interrupted gives the results that it has. With ``--since``, the live steps may have nothing to do.
     """
     running = _without_idle_steps(context)
     try:
-        yield from _run_and_account(running)
+        yield from _run_and_account(running, accounts=accounts_for_symptoms)
         for step in context.steps:
             if step not in running.steps:
                 yield StepRun(step, ())
@@ -83,7 +83,7 @@ def run_steps(context: Verification) -> Iterator[StepRun]:
         context.state.stopwatch.stop()
 
 
-def _run_and_account(context: Verification) -> Iterator[StepRun]:
+def _run_and_account(context: Verification, *, accounts: bool) -> Iterator[StepRun]:
     """Runs the steps, and yields their runs only at the end, also after Ctrl-C.
 
     One of them cannot be final before then: it gets the symptoms of the whole run, and the CronJobs' results.
@@ -92,7 +92,7 @@ def _run_and_account(context: Verification) -> Iterator[StepRun]:
     try:
         for step in context.steps:
             runs.extend(_run_step(step, context))
-        if context.state.is_deployed:
+        if accounts and context.state.is_deployed:
             _add_account(context, runs)
     finally:
         yield from runs

@@ -18,7 +18,6 @@ from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.observers.servers.ledgers import open_ledger
 
-LEDGER = "upgrade"
 _RECONNECT_DELAY_S = 0.25
 _READ_TIMEOUT_S = 30.0
 
@@ -59,8 +58,9 @@ def open_across_upgrade(old: Deployed, new: Deployed, succession: Succession) ->
 
     It stays with the old account's schema, so that all entries are in one place.
     """
-    open_old = partial(open_ledger, old, succession.old, LEDGER)
-    open_new = partial(open_ledger, new, _with_new_passwords(succession), LEDGER)
+    ledger = new.recorder.part
+    open_old = partial(open_ledger, old, succession.old, ledger)
+    open_new = partial(open_ledger, new, _with_new_passwords(succession), ledger)
     return FailoverStore([open_old, open_new], old.recorder.clock)
 
 
@@ -82,7 +82,7 @@ def read_back(new: Deployed, succession: Succession, expected: set[str]) -> list
     def read() -> list[str]:
         for login in logins:
             try:
-                with closing(open_ledger(new, login, LEDGER)) as store:
+                with closing(open_ledger(new, login, new.recorder.part)) as store:
                     return [entry for entry, is_whole in store.inventory().items() if is_whole]
             except Refused:
                 if login is server:

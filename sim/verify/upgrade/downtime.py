@@ -53,6 +53,8 @@ class Downtime:
         service_and_workloads = {gap.new.id, *(workload.id for workload in gap.new.workloads)}
         if not self.transition.update.recreated.isdisjoint(service_and_workloads):
             return "sim deleted what the API server would not update"
+        if not self.transition.recreated.isdisjoint(service_and_workloads):
+            return "it was deleted and created again, which has its own finding"
         has_ended = gap.since_s is None
         if has_ended and self._has_single_pod(gap):
             return "it has one pod on the old version too, so each rollout does that"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 
 from sim.cluster.drilled import Provided
 from sim.cluster.resources import Object
@@ -11,13 +11,13 @@ from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory, discover
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.objects import Objects
+from sim.manifests.read.updates import helm_runs, is_helm_hook
 from sim.manifests.read.values import mapping
 from sim.support.object_id import ObjectId
 from sim.verdict import Fidelity
+from sim.verify.checks.predicted.side_effects import has_reloader
 
-_HELM_HOOK = "helm.sh/hook"
 _CHANGED = "sim.local/changed"
-_RELOADER = "reloader.stakater.com/"
 _DATA = ("data", "stringData")
 
 
@@ -32,19 +32,26 @@ def generated_keys(first: Objects, second: Objects) -> Iterator[tuple[ObjectId, 
             yield from ((object_id, part, key) for key in first_values if first_values[key] != second_values.get(key))
 
 
-def as_released(old: Inventory, new: Inventory, generated: list[tuple[ObjectId, str, str]]) -> Inventory:
-    """The new side with the old ``generated`` values, which charts look up, and with only an upgrade's hooks."""
+def as_released(
+    old: Inventory,
+    new: Inventory,
+    generated: list[tuple[ObjectId, str, str]],
+    first_installed: Collection[ObjectId] = (),
+) -> Inventory:
+    """The new side with the old ``generated`` values, which charts look up, and with only an upgrade's hooks.
+
+    Where Helm upgrades a release, this is only what sim expects. ``first_installed``: the objects of new releases.
+    """
     objects: dict[ObjectId, Object] = copy.deepcopy(new.objects)
     for object_id, part, key in generated:
         if key in mapping(at(objects.get(object_id, {}), part)) and key in mapping(old.objects[object_id].get(part)):
             objects[object_id][part][key] = at(old.objects[object_id], part, key)
     for object_id, manifest in list(objects.items()):
-        hooks = str(at(manifest, "metadata", "annotations", _HELM_HOOK) or "")
-        if "upgrade" in hooks:  # only what an installation runs is adapted
-            manifest["metadata"]["annotations"][_HELM_HOOK] = f"{hooks},install"
-        elif hooks and object_id.kind in {"Job", "Pod"}:
+        if not is_helm_hook(manifest) or helm_runs(manifest, "upgrade") or object_id in first_installed:
+            continue
+        if object_id.kind in {"Job", "Pod"}:
             del objects[object_id]
-        elif hooks and object_id in old.objects:
+        elif object_id in old.objects:
             objects[object_id] = copy.deepcopy(old.objects[object_id])
     return discover(objects, new.locator)
 
@@ -62,14 +69,9 @@ def mark_hidden_changes(
         if workload.id not in old_workloads or workload.id not in adapted:
             continue
         has_template = len(workload.path) > 1
-        reloads = always_reload or _has_reloader(new.objects[workload.id])
+        reloads = always_reload or has_reloader(new.objects[workload.id])
         if has_template and _replaces_pods(old_workloads[workload.id], workload, reloads=reloads):
             _mark_template(workload, adapted[workload.id])
-
-
-def _has_reloader(manifest: Object) -> bool:
-    annotations = mapping(at(manifest, "metadata", "annotations"))
-    return any(_RELOADER in key and str(value).lower() != "false" for key, value in annotations.items())
 
 
 def _replaces_pods(old: Workload, new: Workload, *, reloads: bool) -> bool:

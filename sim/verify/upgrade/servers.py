@@ -38,13 +38,12 @@ _MAX_PARALLEL_TASKS = 16
 _T = TypeVar("_T")
 
 
-def try_logins_on_empty_volumes(old: Verification, new: Verification) -> None:
+def try_logins_on_empty_volumes(old: Verification, new: Verification, recorder: Recorder) -> None:
     """Tries the accounts of the changed servers on the new side's own cluster.
 
     An account that does not work there, either, is not the upgrade's fault.
     """
     platform = new.once(deployed)
-    recorder = platform.recorder.of(ops.UPGRADE)
     touched = touched_servers(old.inventory, new.inventory)
 
     def log_in(server: Server) -> None:
@@ -162,7 +161,7 @@ class UpgradedServers:
         """Records which test writes the new version has."""
         transition = self.transition
         workload = succession.new.workload
-        writes = Write.all_in(transition.recorder.observations(ops.UPGRADE))
+        writes = Write.all_in(transition.recorder.observations(transition.recorder.part))
         acknowledged = {write.id for write in writes if write.target == str(workload.id) and write.is_ok}
         try:
             whole = data.read_back(transition.after, succession, acknowledged)

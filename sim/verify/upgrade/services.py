@@ -124,7 +124,7 @@ def await_answers(
     when_fresh: Sequence[RouteTried],
 ) -> None:
     """Asks each pod the ``routes`` of the old side until none fails. A path that is gone, with a 404, is no failure."""
-    kept = _kept_routes(routes, new.inventory)
+    kept = kept_routes(routes, new.inventory)
     asked = [
         workload
         for workload in workloads
@@ -156,7 +156,7 @@ def _has_worked(answer: FailingAnswer, tries: Sequence[RouteTried]) -> bool | No
     return False if any(tried.failure or tried.status >= HTTPStatus.INTERNAL_SERVER_ERROR for tried in same) else None
 
 
-def _kept_routes(routes: Sequence[ServicePath], new: Inventory) -> list[ServicePath]:
+def kept_routes(routes: Sequence[ServicePath], new: Inventory) -> list[ServicePath]:
     """The old routes whose Service and port the new side still has, as that side has them."""
     services = {service.id: service for service in new.services}
     return [
@@ -174,7 +174,7 @@ def _await_recovery(
     """Asks the failing workloads again until time is up. Returns a failed answer of each that still fails."""
     failing = _failed_answers(new, workloads, routes)
     if failing:
-        new.say(f"upgrade: waiting until {next(iter(failing)).name} answers again")
+        new.say(f"{new.recorder.part}: waiting until {next(iter(failing)).name} answers again")
     waited_s = 0.0
     while failing and waited_s < _RECONNECT_TIMEOUT_S:
         before_s = clock.now_s()

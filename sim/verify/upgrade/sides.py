@@ -1,21 +1,25 @@
-"""Runs the upgrade drill on the two sides of ``--against``: after the last step of each, before its cluster goes."""
+"""Whether and how the drills ``upgrade`` and ``rollback`` run, and what they add to the new side's steps."""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
+from typing import TYPE_CHECKING
 
-from sim.history import Observation, Outcome
+from sim.history import History, Observation, Outcome
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.read.manifest_set import in_cluster
 from sim.manifests.read.objects import Objects
 from sim.manifests.units.finding import Unit
 from sim.result import Result, Step, StepRun, unfinished
-from sim.verify.checks.judge import VerifyEvidence, judge_step
-from sim.verify.checks.predicted.upgrade import upgrade_results
+from sim.support.object_id import ObjectId
+from sim.verdict import Status
+from sim.verify.checks.judge import VerifyEvidence, judge_step, step_of_costs
+from sim.verify.checks.predicted.side_effects import side_effect_results
+from sim.verify.checks.predicted.upgrade import is_of_the_change, upgrade_results
 from sim.verify.context import Verification
 from sim.verify.events import operations as ops
 from sim.verify.events.clients import RouteTried
@@ -23,6 +27,20 @@ from sim.verify.events.upgrade import UpgradeLeftOut
 from sim.verify.sources import Sources
 from sim.verify.steps.results import results_of
 from sim.verify.upgrade.release import as_released, generated_keys
+
+if TYPE_CHECKING:
+    from sim.verify.cluster.deployed import Deployed
+    from sim.verify.cluster.recorder import Recorder
+    from sim.verify.upgrade.costs import Costs
+
+
+@dataclass(slots=True)
+class _Attempt:
+    """What was seen on one cluster of the old side. It joins the new side's history only when it is complete."""
+
+    history: History = field(default_factory=History)
+    unfinished: list[Result] = field(default_factory=list)
+    took_s: float = 0.0
 
 
 @dataclass
@@ -37,50 +55,109 @@ class Upgrade:
     old: Verification | None
     sources: Sources | None
     is_proof: bool = False
-    _unfinished: list[Result] = field(default_factory=list)
+    _control: _Attempt | None = None
+    _attempt: _Attempt = field(default_factory=_Attempt)
     _answers_when_fresh: list[RouteTried] = field(default_factory=list)
-    _took_s: float = 0.0
+    _new_costs: Costs = field(default_factory=dict)
 
-    def predictions(self, unit: Unit) -> Iterable[Result]:
+    def predictions(self, unit: Unit) -> Iterator[Result]:
         """What step 1 foresees of that unit's upgrade."""
         old_unit = self._old_unit(unit)
         if old_unit is None:
-            return ()
-        return upgrade_results(old_unit.inventory, self._released(unit.inventory, old_unit.inventory, old_unit.name))
+            return
+        released = self._released(unit.inventory, old_unit.inventory, old_unit.name)
+        yield from upgrade_results(old_unit.inventory, released)
+        elsewhere = None
+        if all(each.manifests.is_whole for each in self.new.units):
+            others = (each.inventory.objects for each in self.new.units if each is not unit)
+            elsewhere = {in_cluster(object_id) for objects in others for object_id in objects}
+        yield from side_effect_results(old_unit.inventory, released, elsewhere)
+
+    def measure_new_version(self, platform: Deployed) -> None:
+        """Measures what its changed programs cost, while they are as fresh as the old side's will be."""
+        is_wanted = self._is_chosen or step_of_costs(self.new.steps) is Step.FAST
+        if self.old and is_wanted and not self._why_left_out():
+            from sim.verify.upgrade.costs import measure_costs  # noqa: PLC0415 - slow to load, as the live steps are
+
+            changed = _changed_workloads(self.old, self.new, platform)
+            self._run(lambda: self._note_costs(measure_costs(platform, self.new.options, changed)), self._attempt)
+
+    def _note_costs(self, costs: Costs) -> None:
+        self._new_costs = costs
 
     def run_control(self) -> None:
-        """Runs the drill's control: which accounts and paths work on empty volumes."""
-        if self.old and self.can_run:
-            self._run(self._try_on_empty_volumes, self.old)
+        """Runs the drill's control, once: which accounts and paths work on empty volumes."""
+        if self.old and self.can_run and self._control is None:
+            self._control = _Attempt()
+            self._run(self._try_on_empty_volumes, self._control)
 
-    def run_upgrade(self) -> None:
-        """Applies the new version over the old one and its data."""
-        if self.old and self.can_run:
-            released = self._released(self.new.inventory, self.old.inventory, self.old.units[0].name)
-            self._run(lambda old: self._upgrade_over_data(old, released), self.old)
+    def run_on(self, old: Verification) -> None:
+        """Compares the costs, and applies the new version over the old one and its data. ``old`` has a new cluster."""
+        if self._new_costs:
+            self._run(lambda: self._compare_costs(old), self._attempt)
+        if self.can_run:
+            self._run(lambda: self._rehearse(old), self._attempt)
+
+    @property
+    def needs_old_cluster(self) -> bool:
+        return self.can_run or bool(self._new_costs)
+
+    def discard_if_disturbed(self) -> bool:
+        """Forgets an attempt that has found no error, and has left something open. Returns whether it has."""
+        if Step.SURVIVES not in self.new.steps or self.new.state.evidence is None:
+            return False
+        judged = judge_step(
+            Step.SURVIVES, self.new.steps, self._with_attempts(self.new.state.evidence()), finished=False
+        )
+        own = [*filter(is_of_the_change, judged), *self._attempt.unfinished]
+        has_error = any(result.status is Status.FAIL and result.severity.is_error for result in own)
+        is_disturbed = not has_error and any(result.shortage or result.is_undecided for result in own)
+        if is_disturbed:
+            self._attempt = _Attempt()
+        return is_disturbed
+
+    def finish(self) -> None:
+        """Adds what was seen to the new side's evidence."""
+        state = self.new.state
+        if state.evidence is None:
+            return
+        evidence = self._with_attempts(state.evidence())
+        if self._is_chosen and (why := self._why_left_out()):
+            evidence = _with_drill_left_out(evidence, why)
+        state.evidence = lambda: evidence
 
     def added_to(self, run: StepRun) -> StepRun:
-        """Judges step 5 of the new side again, with what this drill has written to its history since."""
-        state = self.new.state
-        if run.step is not Step.SURVIVES or not self._is_chosen or state.evidence is None:
+        """Judges the new side's step again that reports what was seen on the old side's cluster."""
+        evidence = self.new.state.evidence
+        if run.step is not step_of_costs(self.new.steps) or evidence is None:
             return run
-        if why := self._why_left_out():
-            evidence = _with_drill_left_out(state.evidence(), why)
-            state.evidence = lambda: evidence
         errors = [result for result in run.results if result.rule == unfinished(run.step)] + self._unfinished
-        judged = judge_step(run.step, self.new.steps, state.evidence(), finished=not errors)
-        return replace(run, results=(*judged, *errors), duration_s=run.duration_s + self._took_s)
+        judged = judge_step(run.step, self.new.steps, evidence(), finished=not errors)
+        took_s = sum(attempt.took_s for attempt in self._attempts)
+        return replace(run, results=(*judged, *errors), duration_s=run.duration_s + took_s)
 
     @property
     def can_run(self) -> bool:
         """Whether the drill was asked for, is possible, and has not ended in an error."""
-        return self._is_chosen and not self._why_left_out() and not self._unfinished
+        return self._is_chosen and self.new.state.is_deployed and not self._why_left_out() and not self._unfinished
+
+    @property
+    def _attempts(self) -> list[_Attempt]:
+        return [*filter(None, [self._control]), self._attempt]
+
+    @property
+    def _unfinished(self) -> list[Result]:
+        return [result for attempt in self._attempts for result in attempt.unfinished]
+
+    def _with_attempts(self, evidence: VerifyEvidence) -> VerifyEvidence:
+        added = (observation for attempt in self._attempts for observation in attempt.history)
+        return replace(evidence, observations=(*evidence.observations, *added))
 
     @property
     def _is_chosen(self) -> bool:
         """Whether the drill was asked for and the new side has a cluster. If it has none, step 5 says so already."""
         new = self.new
-        is_named = not new.options.drills or ops.UPGRADE in new.options.drills
+        is_named = not new.options.drills or not ops.OF_OLD_CLUSTER.isdisjoint(new.options.drills)
         return is_named and Step.SURVIVES in new.steps and new.state.evidence is not None
 
     def _why_left_out(self) -> str:
@@ -102,7 +179,7 @@ class Upgrade:
             return "not all manifests could be read, and the missing ones would count as removed"
         if not old.inventory.workloads:
             return "the old version has no workloads"
-        if old.inventory.objects == new.inventory.objects:
+        if old.inventory.objects == new.inventory.objects and not _has_other_builds(old, new):
             return "both versions have the same objects"
         if _from_outside(old, new) != _from_outside(new, old):
             return "the versions need different servers, accounts or Secrets from outside, which you would prepare"
@@ -122,7 +199,7 @@ class Upgrade:
             return {}
         return {unit.name: unit.inventory.objects for unit in self.sources.all_units()}
 
-    def _released(self, new: Inventory, old: Inventory, old_unit: str) -> Inventory:
+    def _released(self, new: Inventory, old: Inventory, old_unit: str, added: Iterable[ObjectId] = ()) -> Inventory:
         """The new side as an upgrade would apply it: with the old values of the passwords that a chart generates.
 
         Only a second rendering tells such a password from one that somebody has changed.
@@ -130,37 +207,88 @@ class Upgrade:
         generated = list(generated_keys(old.objects, new.objects))
         if generated:
             generated = list(generated_keys(old.objects, self._rendered_again.get(old_unit, {})))
-        if names := sorted({secret.name for secret, _, _ in generated}):
+        if names := sorted({secret.name for secret, _, _ in generated if not self._is_helms(secret)}):
             self.new.note(
                 f"each rendering generates other values for {', '.join(names)}. The upgrade keeps the old ones, as a"
                 " chart's lookup does; with helm template or Argo CD they would change"
             )
-        return as_released(old, new, generated)
+        return as_released(old, new, generated, set(added))
 
-    def _try_on_empty_volumes(self, old: Verification) -> None:
+    def _is_helms(self, object_id: ObjectId) -> bool:
+        manifest = self.new.manifests.manifests.get(object_id)
+        return bool(manifest and manifest.release and manifest.release.installation)
+
+    def _recorder(self, attempt: _Attempt, side: Verification, part: str) -> Recorder:
+        """It has the new side's times. Its clock is that of the ``side``, which can be interrupted apart."""
+        from sim.verify.deployment.deploy import deployed  # noqa: PLC0415 - slow to load, as the live steps are
+
+        return replace(self.new.once(deployed).recorder, history=attempt.history, clock=side.state.clock, part=part)
+
+    def _try_on_empty_volumes(self) -> None:
         from sim.verify.upgrade.servers import try_logins_on_empty_volumes  # noqa: PLC0415 - slow to load, as the live steps are
         from sim.verify.upgrade.services import answers_when_fresh  # noqa: PLC0415
 
-        try_logins_on_empty_volumes(old, self.new)
-        self._answers_when_fresh = answers_when_fresh(self.new)
+        if self.old and self._control:
+            try_logins_on_empty_volumes(self.old, self.new, self._recorder(self._control, self.new, ops.UPGRADE))
+            self._answers_when_fresh = answers_when_fresh(self.new)
 
-    def _upgrade_over_data(self, old: Verification, released: Inventory) -> None:
-        from sim.verify.upgrade.drill import upgrade_over_old_data  # noqa: PLC0415 - slow to load, as the live steps are
+    def _compare_costs(self, old: Verification) -> None:
+        from sim.verify.deployment.deploy import deployed  # noqa: PLC0415 - slow to load, as the live steps are
+        from sim.verify.upgrade.costs import compare_costs, measure_costs  # noqa: PLC0415
 
-        upgrade_over_old_data(old, self.new, released, is_proof=self.is_proof, when_fresh=self._answers_when_fresh)
+        platform, recorder = old.once(deployed), self._recorder(self._attempt, old, ops.COSTS)
+        for compared in compare_costs(platform, measure_costs(platform, old.options, self._new_costs), self._new_costs):
+            recorder.record(compared)
 
-    def _run(self, phase: Callable[[Verification], None], old: Verification) -> None:
-        """Runs a phase of the drill. Its time and an error that ends it are added to step 5 later."""
+    def _rehearse(self, old: Verification) -> None:
+        from sim.verify.deployment.helm.releases import releases_in  # noqa: PLC0415 - slow to load, as the live steps are
+        from sim.verify.upgrade.rehearsal import Rehearsal  # noqa: PLC0415
+
+        new, old_unit = self.new, old.units[0]
+        known = {release.key for release in releases_in(old.manifests)}
+        releases = (release for release in releases_in(new.manifests) if release.key not in known)
+        added = [each for release in releases for each in release.manifests if each not in old.inventory.objects]
+        drills = new.options.drills
+        Rehearsal(
+            old=old,
+            new=replace(new, hooks=replace(new.hooks, on_progress=old.hooks.on_progress)),
+            released=self._released(new.inventory, old.inventory, old_unit.name, added),
+            written=self._released(new.units[0].inventory, old_unit.inventory, old_unit.name, added).objects,
+            recorder=self._recorder(self._attempt, old, ops.UPGRADE),
+            when_fresh=self._answers_when_fresh,
+            is_proof=self.is_proof,
+            rolls_back=not drills or ops.ROLLBACK in drills,
+        ).run()
+
+    def _run(self, phase: Callable[[], None], attempt: _Attempt) -> None:
+        """Runs a phase of the drill. Its time and an error that ends it are added to the step later."""
 
         def as_step(_context: Verification) -> Iterable[Result]:
-            phase(old)
+            phase()
             return ()
 
         began_s = time.monotonic()
         try:
-            self._unfinished += results_of(Step.SURVIVES, self.new, as_step)
+            attempt.unfinished += results_of(step_of_costs(self.new.steps) or Step.SURVIVES, self.new, as_step)
         finally:
-            self._took_s += time.monotonic() - began_s
+            attempt.took_s += time.monotonic() - began_s
+
+
+def _has_other_builds(old: Verification, new: Verification) -> bool:
+    """Whether an image is built from each side's own sources, and so may differ under the same name."""
+    return old.options.obtaining.builds != new.options.obtaining.builds
+
+
+def _changed_workloads(old: Verification, new: Verification, platform: Deployed) -> set[ObjectId]:
+    """Those of both sides whose pods may run another program, or with other settings."""
+    earlier = {workload.id: workload for workload in old.inventory.workloads}
+    built = new.options.obtaining.builds if _has_other_builds(old, new) else {}
+    changed = set()
+    for workload in platform.workloads:
+        is_built = any(container.image in built for container in workload.containers)
+        if workload.id in earlier and (is_built or workload.containers != earlier[workload.id].containers):
+            changed.add(workload.id)
+    return changed
 
 
 def _from_outside(side: Verification, other: Verification) -> Objects:

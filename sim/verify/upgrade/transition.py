@@ -1,4 +1,4 @@
-"""The old side's cluster on its way to the new version."""
+"""The old side's cluster on its way to the new version, or back."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 
 from sim.cluster.resources import uid_of
 from sim.manifests.discover.model import Workload
+from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.existing_workloads import secrets_of
 from sim.verify.cluster.recorder import Recorder
@@ -20,10 +21,15 @@ class Transition:
     after: Deployed
     update: Update
     recorder: Recorder
+    ran: set[ObjectId] = field(default_factory=set)
+    """The workloads that were up before."""
+    recreated: set[ObjectId] = field(default_factory=set)
+    """The objects that the release has deleted and created again."""
     _old_pod_uids: set[str] = field(default_factory=set)
 
     def note_old_pods(self) -> None:
         before = self.before
+        self.ran = {workload.id for workload in before.workloads if before.view.is_complete(workload)}
         self._old_pod_uids = {uid_of(pod) for workload in before.workloads for pod in before.view.pods(workload)}
 
     def is_replaced(self, workload: Workload) -> bool:

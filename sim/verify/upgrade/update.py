@@ -1,10 +1,11 @@
-"""Applies the new side's objects over the old side's, as ``kubectl apply --prune`` does. PVCs are never deleted."""
+"""Applies the new side's objects over the old side's, as ``kubectl apply --prune`` does. Releases go to Helm."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from sim.cluster.api import NOT_FOUND
@@ -16,7 +17,15 @@ from sim.errors import Refused
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.model import Workload
-from sim.manifests.read.updates import HOLD_DATA, hooks_of, immutable_changes, is_made_anew, merge_patch
+from sim.manifests.read.updates import (
+    HOLD_DATA,
+    helm_runs,
+    hooks_of,
+    immutable_changes,
+    is_helm_hook,
+    is_made_anew,
+    merge_patch,
+)
 from sim.support.object_id import ObjectId
 from sim.support.waiting import poll, wait_until
 from sim.verify.cluster.deployed import Deployed
@@ -24,8 +33,10 @@ from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.rollout import is_rolled_out
 from sim.verify.cluster.view import CONTROLLERS
 from sim.verify.deployment.applying import create_namespaces
+from sim.verify.deployment.helm.command import supervise
 from sim.verify.deployment.start_record import closed_port
 from sim.verify.events import upgrade as events
+from sim.verify.upgrade.releases import ReleaseUpdate
 
 _INVALID = "422"
 _SERVER_SIDE_MANAGER = "sim-server-side"
@@ -39,24 +50,33 @@ _QUOTED_VALUE = re.compile(r"Invalid value: .*(?=: field is immutable)", re.DOTA
 class Update:
     """The change from the old side's objects to the new side's, and what has become of it.
 
-    ``old_objects`` and ``new_objects`` are adapted to the cluster. ``left_out``: refused on an empty one, too.
+    ``left_out``: refused on an empty cluster, too. sim itself deletes no PVC.
     ``recreated``: rejected, and so deleted and created again. ``stuck``: rejected, and as they were.
     """
 
     old: Deployed
     new: Deployed
-    old_objects: Mapping[ObjectId, Object]
-    new_objects: Mapping[ObjectId, Object]
     left_out: Collection[str]
     recorder: Recorder
+    releases: Sequence[ReleaseUpdate] = ()
     tries_server_side_apply: bool = False
     recreated: set[ObjectId] = field(default_factory=set)
     stuck: set[ObjectId] = field(default_factory=set)
     _applied: dict[ObjectId, Object] = field(default_factory=dict)
     _applier: Applier = field(init=False)
+    _left_to_helm: set[ObjectId] = field(init=False)
 
     def __post_init__(self) -> None:
         self._applier = Applier(self.new.cluster.api, "sim")
+        self._left_to_helm = {object_id for release in self.releases for object_id in release.objects}
+
+    @property
+    def old_objects(self) -> Mapping[ObjectId, Object]:
+        return self.old.applied
+
+    @property
+    def new_objects(self) -> Mapping[ObjectId, Object]:
+        return self.new.applied
 
     def changes(self, object_id: ObjectId) -> bool:
         """Whether the object is new, differs from the old one, or is a hook that runs again."""
@@ -65,8 +85,8 @@ class Update:
         return wanted is not None and (wanted != self.old_objects.get(object_id) or runs_again)
 
     def apply(self) -> None:
-        """Applies what changes: first Namespaces and NetworkPolicies, then the hooks, then the rest."""
-        changed = [object_id for object_id in self.new_objects if self.changes(object_id)]
+        """Applies what changes: first Namespaces and NetworkPolicies, then the hooks, the rest, and the releases."""
+        changed = [each for each in self.new_objects if self.changes(each) and each not in self._left_to_helm]
         create_namespaces(self.new.cluster.api, self.new_objects)
         policies = [object_id for object_id in changed if object_id.kind in {"Namespace", NETWORK_POLICIES.kind}]
         self._apply_policies(policies)
@@ -75,6 +95,39 @@ class Update:
         # These would keep the new pods from their volumes. The others serve until those are Ready.
         self._prune({workload.id for workload in self.old.workloads if _mounts_pvc(workload)})
         self._apply_all([object_id for object_id in remaining if object_id not in hooks])
+        if self.releases:
+            self._run_helm()
+
+    def _run_helm(self) -> None:
+        operands_before = self._operand_specs(self._left_to_helm)
+        policies = [each for each in self._left_to_helm if each.kind == NETWORK_POLICIES.kind]
+        changes_policies = any(self.old_objects.get(each) != self.new_objects.get(each) for each in policies)
+        with ExitStack() as resources:
+            for release in self.releases:
+                release.command.start(resources)
+            commands = [release.command for release in self.releases]
+            supervise(commands, check=self._admit_relay if changes_policies else lambda: None)
+        for release in self.releases:
+            self._settle(release)
+        self._admit_relay()
+        self._await_operators(self._left_to_helm, operands_before)
+
+    def _settle(self, release: ReleaseUpdate) -> None:
+        """Records what Helm has changed. If it has failed, sim goes on, so that the rest is tried too."""
+        ended = release.command.ended
+        assert ended  # noqa: S101 - it was supervised
+        self.recorder.record(ended)
+        changed = [each for each in {*release.objects, *release.command.objects} if self.changes(each)]
+        hooks = [each for each in changed if is_helm_hook(self.new_objects[each])]
+        if not ended.is_ok:
+            self._left_to_helm -= release.objects
+            self._apply_all([each for each in changed if each not in hooks])
+            due = (each for each in hooks if helm_runs(self.new_objects[each], ended.command))
+            self._apply_all([each for each in due if each not in self.new.view.done_jobs])
+            return
+        for object_id in sorted(set(changed).difference(hooks)):
+            self._applied[object_id] = self._applier.get(self.new_objects[object_id]) or {}
+            self._record_acceptance(object_id)
 
     def _apply_policies(self, policies: Collection[ObjectId]) -> None:
         """Applies them, deletes the NetworkPolicies that the new side does not have, and lets the relay in again."""
@@ -131,28 +184,39 @@ class Update:
     def _apply(self, object_id: ObjectId, wanted: Object) -> None:
         """Patches or creates one object, and records the API server's answer. A rejected one may be recreated."""
         old_object = self.old_objects.get(object_id)
-        fields = []
-        if old_object:
-            fields = immutable_changes(
-                object_id.kind, self.old.inventory.objects[object_id], self.new.inventory.objects[object_id]
-            )
+        fields = self._immutable_changes(object_id)
         if self.tries_server_side_apply and old_object and not fields and not is_made_anew(wanted):
             self._try_server_side_apply(object_id, old_object, wanted)
-        answered = partial(events.Update, target=str(object_id), immutable=tuple(fields))
         try:
-            if old_object is not None and is_made_anew(wanted) and object_id.kind not in HOLD_DATA:
-                self._delete(object_id, old_object, wait=True)
+            if is_made_anew(wanted) and object_id.kind not in HOLD_DATA and self._applier.get(wanted):
+                self._delete(object_id, wanted, wait=True)
             self._applied[object_id] = self._patch(object_id, old_object, wanted) or self._create(wanted)
         except Refused as error:
             message = _QUOTED_VALUE.sub("Invalid value", error.evidence)
-            self.recorder.record(answered(outcome=Outcome.FAILED, code=error.code, message=message))
+            rejected = events.Update(target=str(object_id), outcome=Outcome.FAILED, immutable=fields, code=error.code)
+            self.recorder.record(replace(rejected, message=message))
             if old_object is not None and error.code == _INVALID and self._recreate(object_id, old_object, wanted):
                 self.recreated.add(object_id)
             else:
                 self.stuck.add(object_id)
         else:
-            as_written = fields == immutable_changes(object_id.kind, old_object, wanted) if old_object else False
-            self.recorder.record(answered(outcome=Outcome.OK, as_written=as_written))
+            self._record_acceptance(object_id)
+
+    def _immutable_changes(self, object_id: ObjectId) -> tuple[str, ...]:
+        """Those in the manifests, before sim has adapted them."""
+        if object_id not in self.old_objects:
+            return ()
+        old, new = (side.inventory.objects[object_id] for side in (self.old, self.new))
+        return tuple(immutable_changes(object_id.kind, old, new))
+
+    def _record_acceptance(self, object_id: ObjectId) -> None:
+        fields, old_object = self._immutable_changes(object_id), self.old_objects.get(object_id)
+        as_applied = immutable_changes(object_id.kind, old_object, self.new_objects[object_id]) if old_object else None
+        self.recorder.record(
+            events.Update(
+                target=str(object_id), outcome=Outcome.OK, immutable=fields, as_written=list(fields) == as_applied
+            )
+        )
 
     def _try_server_side_apply(self, object_id: ObjectId, old_object: Object, wanted: Object) -> None:
         """Records whether the API server would accept the change from a tool such as Flux. The spec stays as it is.
@@ -181,25 +245,26 @@ class Update:
         """Patches the object, and returns it. None if the cluster has no such object."""
         if old_object is None:
             return None
-        operated = [
-            workload
-            for workload in self.old.workloads
-            if workload.id == object_id and object_id.kind not in CONTROLLERS
-        ]
-        specs_before = [self.old.view.controller(workload).get("spec") for workload in operated]
+        operands_before = self._operand_specs([object_id])
         try:
             patched = self.new.cluster.api.patch(*self._address(object_id, wanted), merge_patch(old_object, wanted))
         except Refused as error:
             if error.code != NOT_FOUND:
                 raise
             return None
-
-        def is_passed_on() -> bool:
-            return specs_before != [self.new.view.controller(workload).get("spec") for workload in operated]
-
-        if any(specs_before):  # an operator passes the change on to its StatefulSet, if that is affected
-            poll(is_passed_on, self.recorder.clock, deadline_s=_OPERATOR_TIMEOUT_S)
+        self._await_operators([object_id], operands_before)
         return patched
+
+    def _operand_specs(self, resources: Collection[ObjectId]) -> list[object]:
+        """Those of the StatefulSets that operators have made for the changed ones among these."""
+        operated = (each for each in self.old.workloads if each.id in resources and each.id.kind not in CONTROLLERS)
+        return [self.new.view.controller(workload).get("spec") for workload in operated if self.changes(workload.id)]
+
+    def _await_operators(self, resources: Collection[ObjectId], specs_before: list[object]) -> None:
+        """An operator passes a change on to its StatefulSet, if that is affected."""
+        if any(specs_before):
+            clock = self.recorder.clock
+            poll(lambda: self._operand_specs(resources) != specs_before, clock, deadline_s=_OPERATOR_TIMEOUT_S)
 
     def _create(self, wanted: Object) -> Object:
         """Creates the object, and returns it. A new kind is served a moment after its definition, so it is retried."""
@@ -224,7 +289,7 @@ class Update:
 
     def _prune(self, candidates: Collection[ObjectId]) -> None:
         for object_id, old_object in self.old_objects.items():
-            if object_id in candidates and object_id not in self.new_objects:
+            if object_id in candidates and object_id not in self.new_objects and object_id not in self._left_to_helm:
                 self._delete(object_id, old_object, wait=False)
 
     def _delete(self, object_id: ObjectId, old_object: Object, *, wait: bool) -> None:

@@ -19,6 +19,7 @@ from sim.verify.checks.accepted.accounts import changes_accounts
 
 PREFIX = "upgrade-"
 """Of the name of each rule that is about the change itself, and so about neither side."""
+OF_ROLLBACK = "rollback-"
 
 LOSES_DATA = Rule(
     f"{PREFIX}loses-data",
@@ -84,6 +85,11 @@ _IMMUTABLE_WITH_DATA = {
     "StatefulSet": "Keep the immutable field as it is, or first delete the StatefulSet with --cascade=orphan, which "
     "keeps its pods and PVCs. Under a new name it would get empty PVCs.",
 }
+
+
+def is_of_the_change(result: Result) -> bool:
+    """Whether it is about the upgrade or the rollback, and so about neither version."""
+    return result.rule.name.startswith((PREFIX, OF_ROLLBACK))
 
 
 def immutable_field_fix(kind: str) -> str:

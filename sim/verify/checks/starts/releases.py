@@ -25,7 +25,7 @@ NOT_INSTALLED = Rule(
     fix="Correct what Helm's error names.",
 )
 _FIX_BY_PHASE = {
-    "pre": "Make what the hook needs a hook with a lower weight, or run it at post-install or as an init container.",
+    "pre": "Make what the hook needs a hook with a lower weight, or run it afterwards or as an init container.",
     "post": "Let the hook wait for its servers, or install with --wait.",
     "": "With --wait, no workload may need a post-install hook to become Ready.",
 }

@@ -16,7 +16,7 @@ from sim.verify.events.drills import AttemptEnd
 from sim.verify.events.event import track_of
 
 _ORDINALS = {2: "second", 3: "third"}
-_OTHER_PARTS = frozenset({ops.STARTS, ops.ISOLATED, ops.FAST, ops.SYMPTOMS, ops.CRON_JOBS, ops.UPGRADE})
+_OTHER_PARTS = frozenset({ops.STARTS, ops.ISOLATED, ops.FAST, ops.SYMPTOMS, ops.CRON_JOBS, *ops.OF_OLD_CLUSTER})
 
 
 def part_of(drill: str, attempt: int) -> str:

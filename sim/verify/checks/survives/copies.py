@@ -42,7 +42,7 @@ def join_copies(history: Sequence[Observation]) -> tuple[Sequence[Observation], 
 def _positions_of_parts(observations: Sequence[Observation]) -> dict[str, int]:
     plan = DrillsPlanned.first_in(observations)
     positions = {}
-    for position, drill in enumerate((*(plan.drills if plan else ()), ops.UPGRADE), 1):
+    for position, drill in enumerate((*(plan.drills if plan else ()), ops.UPGRADE, ops.ROLLBACK), 1):
         for attempt in range(1, MOST_ATTEMPTS + 1):
             positions[part_of(drill, attempt)] = position
     return positions

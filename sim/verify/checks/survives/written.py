@@ -26,7 +26,7 @@ def writes_by_entry(observations: Sequence[Observation]) -> dict[str, list[Journ
     writes: dict[str, list[JourneyWrites]] = defaultdict(list)
     for journey in journeys:
         is_of_upgrade = journey.part == ops.UPGRADE
-        history = [seen for seen in histories[journey.target] if (seen.scenario == ops.UPGRADE) == is_of_upgrade]
+        history = [each for each in histories[journey.target] if (each.scenario in ops.OF_OLD_CLUSTER) == is_of_upgrade]
         entry = next(iter(journey.entries), journey.target)
         writes[entry].append(_added_up(journey, history, ends, drills_with_jobs))
     return dict(writes)

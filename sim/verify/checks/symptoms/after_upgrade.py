@@ -8,7 +8,7 @@ from dataclasses import replace
 from sim.history import Observation, only
 from sim.result import Result
 from sim.verdict import Status
-from sim.verify.checks.predicted.upgrade import PREFIX
+from sim.verify.checks.predicted.upgrade import is_of_the_change
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.symptoms.account import judge_symptoms
 from sim.verify.checks.symptoms.rules import AFTER_UPGRADE, CRASHES, POD_FAILS, PROBE_FAILS
@@ -21,7 +21,7 @@ _OF_PODS = frozenset(rule.name for rule in (CRASHES, POD_FAILS, PROBE_FAILS))
 def judge_after_upgrade(upgraded: Sequence[Observation], running: Running, known: Sequence[Result]) -> Iterator[Result]:
     """Yields the errors that neither a fresh installation has, nor another result of the upgrade explains."""
     errors = (result for result in known if _is_open_error(result))
-    reported = {error.subject for error in errors if error.rule.name in _OF_PODS or error.rule.name.startswith(PREFIX)}
+    reported = {error.subject for error in errors if error.rule.name in _OF_PODS or is_of_the_change(error)}
     watched = [*only(upgraded, ops.DISTURBED), *only(upgraded, ops.WATCH_ENDED)]
     for observation in only(upgraded, ops.SYMPTOM):
         symptom = Symptom.from_observation(observation)

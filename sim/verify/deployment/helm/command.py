@@ -55,7 +55,9 @@ class HelmCommand:
     def start(self, resources: ExitStack) -> None:
         """Helm ends with ``resources`` at the latest. Raises SimError."""
         installation, view = self.release.installation, self.platform.view
-        hooks = (each for each in self.platform.inventory.workloads if self._is_hook(each))
+        hooks = [each for each in self.platform.inventory.workloads if self._is_hook(each)]
+        own = (hook.id for hook in hooks if hook.id in self.release.manifests)
+        view.done_jobs -= {hook for hook in own if self._runs(self.platform.inventory.objects[hook])}
         self._earlier_uids = {
             uid_of(live) for hook in hooks for live in (view.controller(hook), *view.pods(hook)) if live
         }

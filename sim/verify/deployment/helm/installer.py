@@ -19,9 +19,8 @@ from sim.verify.deployment.helm.command import HelmCommand, supervise
 from sim.verify.deployment.helm.kept import KeptRelease
 from sim.verify.deployment.helm.merging import Rendered
 from sim.verify.deployment.helm.post_rendering import PostRenderer, offered_to_helm
+from sim.verify.deployment.helm.process import INSTALL, UPGRADE
 from sim.verify.deployment.helm.releases import ChartRelease
-
-INSTALL, UPGRADE = "install", "upgrade"
 
 
 @dataclass(slots=True, eq=False)
@@ -84,7 +83,7 @@ class Installer:
         self.manifests.left_to_helm |= {answer.id for answer in answers}
         if kept:
             answers = kept.made_safe(answers, wanted)
-        return [replace(answer, body=self.manifests.without_ttl(answer.id, answer.body)) for answer in answers]
+        return [replace(answer, body=self.manifests.withholding_ttl(answer.id, answer.body)) for answer in answers]
 
     def waves(self, awaited: Mapping[ObjectId, Collection[ObjectId]]) -> Iterator[list[ChartRelease]]:
         """The releases that are installed together, each after those that it needs.

@@ -14,6 +14,7 @@ from sim.support.object_id import ObjectId
 from sim.verify.deployment.adaptations import ensure_mapping
 from sim.verify.deployment.applying import AdaptedManifests
 from sim.verify.deployment.helm.merging import Rendered
+from sim.verify.deployment.helm.process import INSTALL, UPGRADE
 from sim.verify.deployment.helm.releases import ChartRelease, Revisions
 from sim.verify.deployment.reuse import Earlier, as_stored
 from sim.verify.events.start import HelmEnded
@@ -46,9 +47,9 @@ class KeptRelease:
             return ""
         revisions.forget_unfinished()
         if not revisions.is_installed:
-            return "install"
+            return INSTALL
         if not revisions.is_latest_deployed or any(map(self._is_outdated, offered)):
-            return "upgrade"
+            return UPGRADE
         self._leave_as_they_are([each for each in offered if self._is_helms(each)])
         return ""
 
@@ -57,7 +58,7 @@ class KeptRelease:
             target=str(min(offered)),
             outcome=Outcome.INDETERMINATE,
             release=self.release.name,
-            command="install",
+            command=INSTALL,
             failed_earlier=True,
         )
         self.manifests.platform.recorder.record(ended)
@@ -68,13 +69,13 @@ class KeptRelease:
         if not is_helm_hook(wanted):
             return True
         if str(object_id) not in self.earlier.objects:
-            return not helm_runs(wanted, "install") or helm_runs(wanted, "upgrade")
+            return not helm_runs(wanted, INSTALL) or helm_runs(wanted, UPGRADE)
         return object_id.kind in _RUN_ONCE or not self.earlier.is_present(object_id)
 
     def _is_outdated(self, object_id: ObjectId) -> bool:
         wanted, previous = self.manifests.objects[object_id], self.earlier.objects.get(str(object_id))
         if is_helm_hook(wanted):
-            is_of_both = helm_runs(wanted, "install") and helm_runs(wanted, "upgrade")
+            is_of_both = helm_runs(wanted, INSTALL) and helm_runs(wanted, UPGRADE)
             return is_of_both and previous != wanted and self._is_helms(object_id)
         if previous != wanted or object_id in self.earlier.withheld:
             return True
@@ -84,7 +85,7 @@ class KeptRelease:
         """Those that an upgrade gets."""
         helms = set(filter(self._is_helms, offered))
         objects = self.manifests.objects
-        idle = {each for each in helms if is_helm_hook(objects[each]) and not helm_runs(objects[each], "upgrade")}
+        idle = {each for each in helms if is_helm_hook(objects[each]) and not helm_runs(objects[each], UPGRADE)}
         self._leave_as_they_are(idle)
         return helms - idle
 

@@ -20,7 +20,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.deployment.adaptations import Adapted
 from sim.verify.deployment.applying import defined_kinds
 from sim.verify.deployment.helm.merging import Rendered, merged, read_rendering
-from sim.verify.deployment.helm.process import ROLLBACK
+from sim.verify.deployment.helm.process import INSTALL, ROLLBACK
 from sim.verify.deployment.helm.releases import ChartRelease
 
 _T = TypeVar("_T")
@@ -70,7 +70,7 @@ class PostRenderer:
         """The objects that Helm is to apply. The platform has them afterwards, under the names that Helm gave them."""
         platform = self.platform
         rendering = read_rendering(text, self.written.keys(), self.release.installation.namespace)
-        if self.command == "install":
+        if self.command == INSTALL:
             rendering = self._with_our_random_values(rendering)
         inventory_before = platform.inventory
         unrendered = self._unrendered(rendering)

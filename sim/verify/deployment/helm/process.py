@@ -14,7 +14,7 @@ from sim.errors import RigError
 from sim.manifests.read.manifest_set import HelmInstallation
 from sim.verify.scratch import scratch_folder
 
-ROLLBACK = "rollback"
+INSTALL, UPGRADE, ROLLBACK = "install", "upgrade", "rollback"
 _PLUGIN = """\
 apiVersion: v1
 type: postrenderer/v1

@@ -13,6 +13,7 @@ from sim.support.object_id import ObjectId
 from sim.verify.drills.drill import Attempt, Drill, DrillTarget, Hit, Hits, are_gone, first_pods, hit_each
 from sim.verify.drills.survey import READ_PDBS, Survey
 from sim.verify.events.drill_facts import DrillFacts
+from sim.verify.events.drill_names import DELETED
 
 _WORKERS_TURN = -2
 """The workers' turn: even before the applications with several pods, against which their downtime would count."""
@@ -43,7 +44,7 @@ def _delete(attempt: Attempt) -> Hits:
 
 
 DRILL = Drill(
-    name="pod deleted",
+    name=DELETED,
     option="delete",
     usual_turn_s=10,
     permissions=Disruption("delete a pod", (*permissions("", "pods", "delete"), *READ_PDBS)),

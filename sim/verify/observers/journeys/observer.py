@@ -16,7 +16,7 @@ from sim.errors import BadInput, SimError
 from sim.history import Outcome
 from sim.load.journeys.browser import Browser
 from sim.load.journeys.confidential import secrets_of
-from sim.load.journeys.counters import StoreCounter
+from sim.load.journeys.counters import ReadFailedError, StoreCounter
 from sim.load.journeys.session import JourneySession
 from sim.load.journeys.trial import Baseline, NotAcknowledgedError, NotArrivedError, try_journey
 from sim.manifests.discover.model import Workload
@@ -307,7 +307,7 @@ class Journeys(TurnObserver):
             running.settler.begin_anew(recorder)
 
     def move_to(self, new_version: Deployed) -> None:
-        """After an upgrade, the journeys use the new version's Services, and follow the data that it has moved."""
+        """After an upgrade or a rollback, the journeys use that version's Services, and follow its data."""
         self.platform = new_version
         for running in self._running:
             path = next(paths_of([running.path.journey], new_version.inventory), running.path)
@@ -334,7 +334,8 @@ class Journeys(TurnObserver):
             self.platform.cluster.raise_if_stopped()
             settler.forget()
             message = "; ".join(filter(None, (error.what, error.next_step)))
-            turn.recorder.record(replace(count, outcome=Outcome.FAILED, message=message))
+            read_fails = isinstance(error, ReadFailedError)
+            turn.recorder.record(replace(count, outcome=Outcome.FAILED, message=message, read_fails=read_fails))
             return
         turn.recorder.record(
             replace(

@@ -52,7 +52,7 @@ class Resumption:
     def _suspects(self, turn: Disturbance) -> list[Workload]:
         """The clients of what the turn has hit, the entries first. After an upgrade, a restart would hide a defect."""
         platform, path = self.site.platform, self.site.path
-        if turn.recorder.part == ops.UPGRADE:
+        if turn.recorder.part in ops.OF_OLD_CLUSTER:
             return []
         needs, hit = needs_of(platform), {workload.id for workload in turn.targets}
         if turn.facts.cuts_connections:

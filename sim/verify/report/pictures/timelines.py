@@ -88,7 +88,8 @@ def timelines_in(
     by_drill: dict[str, list[Strip]] = defaultdict(list)
     for turn in turns_in(observations, inventory):
         by_drill[turn.drill] += _TurnStrips(turn, parts[turn.drill], needs, loss_counts).strips()
-    by_drill[ops.UPGRADE] += _strips_of_upgrade(parts[ops.UPGRADE], inventory, loss_counts)
+    for drill in (ops.UPGRADE, ops.ROLLBACK):
+        by_drill[drill] += _strips_of_upgrade(parts[drill], inventory, loss_counts)
     return tuple(
         Timeline(drill, tuple(sorted(strips, key=_worst_first))) for drill, strips in by_drill.items() if strips
     )

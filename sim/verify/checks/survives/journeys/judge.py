@@ -51,7 +51,11 @@ _KEEP_BUSY = {
 
 
 def judge_journeys(
-    observations: Sequence[Observation], inventory: Inventory, all_attempts: Sequence[Observation] = ()
+    observations: Sequence[Observation],
+    inventory: Inventory,
+    all_attempts: Sequence[Observation] = (),
+    *,
+    rules: RuleSet | None = None,
 ) -> Iterator[Result]:
     """The results of the drills' part of the history, or of the upgrade's. ``all_attempts``: if it lacks some."""
     journeys = JourneyTried.all_in(observations)
@@ -62,10 +66,10 @@ def judge_journeys(
         if journey.culprit and journey.part != ops.UPGRADE:
             yield _not_working(journey, Running(observations, inventory))
             continue
-        rules = IN_UPGRADE if journey.part == ops.UPGRADE else IN_DRILLS
+        own_rules = rules or (IN_UPGRADE if journey.part == ops.UPGRADE else IN_DRILLS)
         turns = turns_of(journey, observations, all_attempts or observations, subjects) if journey.is_ok else []
         drills_with_jobs = {job.part for job in JobState.all_in(observations)}
-        yield from _Judge(journey, rules, subjects, drills_with_jobs).results(turns)
+        yield from _Judge(journey, own_rules, subjects, drills_with_jobs).results(turns)
 
 
 def has_only_tried_journeys(observations: Sequence[Observation]) -> bool:
@@ -246,6 +250,9 @@ class _Judge:
         details = self._details(workload, (turn.drill,))
         if workload not in hit and workload != self.journey.target:
             details["facts"] = replace(details["facts"], faulted=tuple(on_path or hit))
+        if self.rules is not IN_DRILLS and not turn.balance.vanished and count.is_flowing:
+            restarted = tuple(each for each in hit if each in self.journey.path)
+            details["facts"] = replace(details["facts"], restarted=restarted)
         return rule.failed(workload, message, *lines, **details | {"origin": Origin.IMAGES})
 
     def _details(self, workload: str, drills: tuple[str, ...]) -> Details:

@@ -85,6 +85,34 @@ UPGRADE_STUCK_WRITES = replace(
     reason="The jobs that the old version has queued wait for a worker that no longer exists.",
     fix="Let the new version consume the queues and the message format of the old one until they are empty.",
 )
+ROLLBACK_LOSES_DATA = Rule(
+    f"{upgrade.OF_ROLLBACK}loses-data",
+    Step.SURVIVES,
+    Severity.CRITICAL,
+    "Data does not survive a rollback",
+    promise="Data survives a rollback",
+    finds="With `--against`: after the rollback, acknowledged writes are missing.",
+    reason="A rollback under pressure would cost what customers have done since the release.",
+    fix="Let the new version write where, and as, the old one reads, until you no longer need the way back.",
+)
+ROLLBACK_REPEATS_WRITES = replace(
+    UPGRADE_REPEATS_WRITES,
+    name=f"{upgrade.OF_ROLLBACK}repeats-writes",
+    title="A rollback makes the application carry out a write twice",
+    promise="Each write takes effect once in a rollback",
+    finds="As `upgrade-repeats-writes`, on the way back.",
+    reason="The old version does not recognise what the new one has done.",
+    fix="Store each job's id under a unique key that both versions use.",
+)
+ROLLBACK_STUCK_WRITES = replace(
+    UPGRADE_STUCK_WRITES,
+    name=f"{upgrade.OF_ROLLBACK}leaves-writes-stuck",
+    title="Accepted writes are not carried out after a rollback",
+    promise="Accepted writes are carried out after a rollback",
+    finds="As `upgrade-leaves-writes-stuck`, on the way back.",
+    reason="The old workers do not take the jobs that the new version has queued.",
+    fix="Release the workers that read a new queue or format first, and its producers later.",
+)
 
 
 def may_be_withdrawn(result: Result) -> bool:
@@ -107,3 +135,4 @@ IN_UPGRADE = RuleSet(
     UPGRADE_REPEATS_WRITES,
     UPGRADE_STUCK_WRITES,
 )
+IN_ROLLBACK = RuleSet(ROLLBACK_LOSES_DATA, ROLLBACK_REPEATS_WRITES, ROLLBACK_STUCK_WRITES)

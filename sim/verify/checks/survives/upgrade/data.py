@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from sim.history import Observation, Outcome
 from sim.manifests.discover.model import Server
@@ -58,6 +59,8 @@ def _lost(server: Server, data: KeptData, lost: set[str], written_before: set[st
         message = f"{len(lost)} {noun} that it acknowledged during the upgrade are missing after it."
         details = details | {"severity": Severity.WARNING if is_cache else Severity.CRITICAL}
         details["fix"] = "Stop the old server before the new one starts, and let it shut down cleanly."
+        if not data.moved and not data.start_changes:
+            details["facts"] = replace(details["facts"], restarted=(str(server.workload.id),))
     evidence = []
     if data.moved:
         evidence.append(data.moved)

@@ -13,13 +13,16 @@ from sim.support.wording import counted
 from sim.verify.checks.contention import doubt_of, shortage_behind
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted import upgrade as predicted
+from sim.verify.checks.starts.releases import is_explained, judge_helm
 from sim.verify.checks.subjects import Subjects, not_ready_evidence, not_ready_facts
 from sim.verify.checks.survives.drill_runs import by_workload
 from sim.verify.checks.survives.upgrade.data import judge_data
 from sim.verify.checks.survives.upgrade.files import judge_upgraded_files
 from sim.verify.checks.survives.upgrade.logins import judge_logins
 from sim.verify.checks.survives.upgrade.services import judge_answers, judge_downtime
+from sim.verify.checks.survives.upgrade.side_effects import judge_side_effects
 from sim.verify.events.files import FilesUpgraded
+from sim.verify.events.start import HelmEnded
 from sim.verify.events.upgrade import (
     Answers,
     DataRead,
@@ -46,6 +49,16 @@ NOT_TRIED = Rule(
     "rejected.",
     fix="Give --against a Git revision or a path, and run on sim's own cluster.",
     can_fail=False,
+)
+STOPS_HELM = Rule(
+    f"{predicted.PREFIX}stops-helm",
+    Step.SURVIVES,
+    Severity.ERROR,
+    "Helm cannot upgrade a release",
+    promise="Helm upgrades each release",
+    finds="With `--against`: `helm upgrade` fails, although the new version runs when sim applies its objects itself.",
+    reason="The pipeline stops, with the old version or with half of the new one.",
+    fix="Correct what Helm's error names.",
 )
 _INVALID = "422"
 _HOW_TO_ADD_A_KEY = {
@@ -74,6 +87,11 @@ def judge_upgrade(observations: Sequence[Observation], inventory: Inventory) -> 
         yield REJECTED.passed("", f"The API server accepted the changes of {counted(len(updates), 'object')}.")
     for history in by_workload(observations).values():
         yield from _judge_object(history, began.t_s, subjects)
+    failed = {event.target for event in (*updates, *Upgraded.all_in(observations)) if event.outcome is Outcome.FAILED}
+    for ended in HelmEnded.all_in(observations):
+        if ended.is_ok or not is_explained(ended, failed):
+            yield judge_helm(ended, STOPS_HELM, subjects)
+    yield from judge_side_effects(observations, subjects)
 
 
 def _judge_object(history: Sequence[Observation], began_s: float, subjects: Subjects) -> Iterator[Result]:

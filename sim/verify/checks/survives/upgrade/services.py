@@ -66,7 +66,7 @@ def judge_answers(answers: Answers, subjects: Subjects) -> Result:
         message += f" On a fresh installation it {'works' if failing.works_when_fresh else 'fails too'}."
         details["fix"] = _MIGRATE if failing.works_when_fresh else _CORRECT_THE_RELEASE
     problem = Problem.FAILS_WHEN_FRESH if failing.works_when_fresh is False else None
-    details["facts"] = Facts(problem=problem, quotes=end_of_log(failing.log))
+    details["facts"] = Facts(problem=problem, quotes=end_of_log(failing.log), values=(failing.path,))
     return BREAKS_REQUESTS.failed(subject, message, *evidence, **details)
 
 
@@ -91,6 +91,8 @@ def judge_downtime(gap: ServiceGap, history: Sequence[Observation], began_s: flo
         return _judge_no_downtime_seen(gap, during, with_baseline, evidence, details)
     message = f"Its requests failed for {lasted(failing_s * 1000)} while the new version was applied."
     details["fix"] = "Let old and new pods both work during the rollout, and be Ready only when they do."
+    services = (service for service in subjects.inventory.services if str(service.id) == gap.target)
+    details["facts"] = Facts(restarted=tuple(str(each.id) for service in services for each in service.workloads))
     if (shortage := shortage_in(gap)) and any(request.failure == "timeout" for request in failures):
         details["shortage"] = shortage
         return DOWNTIME.unknown(gap.target, message, *evidence, shortage, **details | not_checked(NotChecked.MACHINE))
