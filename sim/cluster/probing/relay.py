@@ -201,3 +201,13 @@ def _has_other_program(cluster: DrilledCluster, spec: Object) -> bool:
 def admit_clients(cluster: DrilledCluster, namespace: str) -> None:
     for policy in own_pods.ways_in(cluster.home, namespace, cluster.api.items(NETWORK_POLICIES, namespace)):
         cluster.create(NETWORK_POLICIES, policy)
+
+
+def readmit_clients(cluster: DrilledCluster, namespace: str) -> None:
+    """After the user's NetworkPolicies have changed, on sim's own cluster. A leftover would isolate open pods."""
+    present = cluster.api.items(NETWORK_POLICIES, namespace)
+    wanted = {name_of(policy): policy for policy in own_pods.ways_in(cluster.home, namespace, present)}
+    for policy in wanted.values():
+        cluster.api.apply(NETWORK_POLICIES, policy)
+    for name in {name_of(policy) for policy in present if own_pods.is_own(policy)} - wanted.keys():
+        cluster.api.delete(NETWORK_POLICIES, namespace, name)

@@ -11,8 +11,8 @@ from sim.cluster.capabilities import Activity
 from sim.cluster.drilled import Provided
 from sim.cluster.inspection.pod_status import is_ending
 from sim.cluster.inspection.readiness import has_condition
-from sim.cluster.probing.relay import admit_clients
-from sim.cluster.resources import name_of, namespace_of
+from sim.cluster.probing.relay import admit_clients, readmit_clients
+from sim.cluster.resources import NETWORK_POLICIES, name_of, namespace_of
 from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import awaited_servers, likely_dependencies
 from sim.manifests.discover.model import Workload
@@ -90,7 +90,9 @@ class Startup:
     def _after_releases(self) -> set[ObjectId]:
         """The objects that Helm applies, and those of a kind that it brings."""
         manifests = self.manifests
-        kinds = defined_kinds(manifests.objects[object_id] for object_id in manifests.left_to_helm)
+        kinds = defined_kinds(
+            manifests.objects[object_id] for object_id in manifests.left_to_helm & manifests.objects.keys()
+        )
         return manifests.left_to_helm | {object_id for object_id in manifests.objects if object_id.kind in kinds}
 
     def _not_left_to_helm(self, workloads: Iterable[Workload]) -> list[Workload]:
@@ -110,7 +112,7 @@ class Startup:
             created = [each for each in self._accepted(platform.workloads) if each.id in manifests.applied_s]
             if len(created) > created_before:  # Helm creates a release's NetworkPolicies before its workloads
                 created_before = len(created)
-                self._admit_relay(again=True)
+                self._readmit_relay()
             for workload in created:
                 if workload.id not in self._ready_s and not (manifests.earlier and manifests.earlier.had(workload)):
                     self._is_up(workload)
@@ -123,7 +125,7 @@ class Startup:
             platform.wait_for(self._accepted(outside), self._is_up, doing, apply_due, has_failed=self._has_failed)
             helm.install(wave, follow)
             self._apply_all_but_programs(later=self._after_releases())
-            self._admit_relay(again=True)
+            self._readmit_relay()
 
     def apply_again(self) -> Mapping[ObjectId, NotReadyCause]:
         """Applies workloads that were removed, in the same order. Returns why some are not up, and records nothing."""
@@ -181,9 +183,12 @@ class Startup:
 
         return apply_due
 
-    def _admit_relay(self, *, again: bool = False) -> None:
-        if again:
-            self._relay_admitted_to.clear()
+    def _readmit_relay(self) -> None:
+        policies = (object_id for object_id in self.manifests.objects if object_id.kind == NETWORK_POLICIES.kind)
+        for namespace in sorted({policy.created_in for policy in policies}):
+            readmit_clients(self.platform.cluster, namespace)
+
+    def _admit_relay(self) -> None:
         for namespace in sorted({workload.namespace for workload in self.platform.workloads} - self._relay_admitted_to):
             admit_clients(self.platform.cluster, namespace)
             self._relay_admitted_to.add(namespace)

@@ -11,8 +11,8 @@ from functools import partial
 from sim.cluster.api import NOT_FOUND
 from sim.cluster.applying import Applier, in_order
 from sim.cluster.inspection.pod_status import is_ending
-from sim.cluster.probing import own_pods
-from sim.cluster.resources import NETWORK_POLICIES, Object, Resource, name_of, uid_of
+from sim.cluster.probing.relay import readmit_clients
+from sim.cluster.resources import NETWORK_POLICIES, Object, Resource, uid_of
 from sim.errors import Refused
 from sim.history import Outcome
 from sim.manifests.discover.containers import at
@@ -161,15 +161,8 @@ class Update:
         return is_rolled_out(view, workload) and not closed_port(self.new, workload)
 
     def _admit_relay(self) -> None:
-        """Makes the relay's NetworkPolicies follow the user's: a leftover would isolate pods that are now open."""
-        cluster = self.new.cluster
         for namespace in sorted({workload.namespace for workload in self.new.workloads}):
-            present = cluster.api.items(NETWORK_POLICIES, namespace)
-            wanted = {name_of(policy): policy for policy in own_pods.ways_in(cluster.home, namespace, present)}
-            for policy in wanted.values():
-                cluster.api.apply(NETWORK_POLICIES, policy)
-            for name in {name_of(policy) for policy in present if own_pods.is_own(policy)} - wanted.keys():
-                cluster.api.delete(NETWORK_POLICIES, namespace, name)
+            readmit_clients(self.new.cluster, namespace)
 
     def _apply_all(self, chosen: Collection[ObjectId]) -> None:
         """Applies these objects, in the order that their kinds need."""
