@@ -27,6 +27,8 @@ TARGETS = {
     "slow-worker": 0.4,
     "applications": 1.0,
     "verify": 1.0,
+    "pull-request": 0.55,
+    "chart-up": 1.15,
 }
 """``applications`` is ``verify`` on several unrelated ones."""
 _ON_THE_SHOP = {
@@ -34,7 +36,15 @@ _ON_THE_SHOP = {
     "faulty-shop": ("overlays/faulty",),
     "tutorial": ("overlays/faulty", "--drills", "kill,drain,outage,memory", "--fix"),
     "slow-worker": ("overlays/corrected",),
+    "pull-request": ("overlays/changed", "--against", "overlays/corrected"),
 }
+_HARMLESS_CHANGE = """\
+resources: [../corrected]
+patches:
+  - target: {kind: Deployment, name: orders|shipping}
+    patch: '[{"op": "add", "path": "/spec/template/spec/containers/0/env/-", "value": {"name": "TZ", "value": "UTC"}}]'
+"""
+_CHART = Path(__file__).parents[1] / "docker/programs/release_chart"
 _SLOW_JOB_S = 3
 _SINCE, _SINCE_TARGET = "verify --since", 0.2
 _REPOSITORY = Path(__file__).parents[2]
@@ -77,26 +87,47 @@ def measure(commit: str, work: str, tree: Tree | None, pairs: int, reports: Path
         for python in sides.values():
             _sim(python, folder, ("images", "ensure"), _PASSED)
         if work in _ON_THE_SHOP:  # as it was at that commit
-            tree = Tree(folder / "source/docs/examples/shop", ("--build", *_ON_THE_SHOP[work]))
-        if work == "slow-worker":
-            _slow_down_worker(tree.folder / "app/shipping.py")
-        if tree:
-            for side, python in sides.items():
+            tree = _shop_for(work, folder / "source/docs/examples/shop")
+        for side, python in sides.items():
+            if tree:
                 _get_images(python, folder / f"{side}-images", tree)
+            elif work == "chart-up":
+                _first_up(python, folder)  # it may build the images of the cluster
         measured: dict[str, list[_Costs]] = {side: [] for side in sides}
         for number in range(pairs):
             for side in reversed(sides) if number % 2 else sides:
                 own = reports.resolve() / f"bench-{work}-{side}"
-                if tree:
-                    own_tree = tree if side == "now" else replace(tree, patch=None)
-                    costs = _verify(sides[side], folder / f"{side}-{number}", own_tree, own, work)
-                else:
-                    chosen = () if work == "full" else ("--essential",)
-                    costs = {work: _sim(sides[side], folder, ("run", *chosen, "--report", str(own)), _PASSED)}
+                own_tree = replace(tree, patch=None) if tree and side != "now" else tree
+                costs = _costs_of(work, sides[side], folder / f"{side}-{number}", own_tree, own)
                 measured[side].append(costs)
                 print(side, costs, flush=True)
     raw = {side: [{key: asdict(cost) for key, cost in each.items()} for each in own] for side, own in measured.items()}
     keep(f"Release {work}", _figures(commit, work, measured["now"], measured[commit]), raw, reports)
+
+
+def _shop_for(work: str, shop: Path) -> Tree:
+    if work == "slow-worker":
+        _slow_down_worker(shop / "app/shipping.py")
+    if work == "pull-request":
+        (shop / "overlays/changed").mkdir()
+        (shop / "overlays/changed/kustomization.yaml").write_text(_HARMLESS_CHANGE)
+    return Tree(shop, ("--build", *_ON_THE_SHOP[work]))
+
+
+def _costs_of(work: str, python: Path, copy: Path, tree: Tree | None, reports: Path) -> _Costs:
+    if tree:
+        return _verify(python, copy, tree, reports, work)
+    if work == "chart-up":
+        return {work: _first_up(python, copy.parent)}
+    chosen = () if work == "full" else ("--essential",)
+    return {work: _sim(python, copy.parent, ("run", *chosen, "--report", str(reports)), _PASSED)}
+
+
+def _first_up(python: Path, folder: Path) -> _Cost:
+    try:
+        return _sim(python, folder, ("up", str(_CHART), "--stack", "bench-chart"), _PASSED)
+    finally:
+        _sim(python, folder, ("down", "--stack", "bench-chart"), _PASSED)
 
 
 def _slow_down_worker(program: Path) -> None:
@@ -134,7 +165,7 @@ def install(commit: str, folder: Path) -> Path:
 def _get_images(python: Path, copy: Path, tree: Tree) -> None:
     """Starts the workloads once, so that no timed run builds an image of theirs or of the cluster."""
     shutil.copytree(tree.folder, copy, symlinks=True)
-    arguments = takewhile(lambda argument: argument != "--drills", tree.arguments)
+    arguments = takewhile(lambda argument: argument not in {"--drills", "--against"}, tree.arguments)
     _sim(python, copy, ("verify", *arguments, "--drills", "kill"), _JUDGED)
 
 

@@ -121,8 +121,8 @@ def test_an_event_is_read_from_the_file_as_it_was_recorded(kind: type[Event], tm
 
 
 def test_every_operation_has_a_type() -> None:
-    names = {value for name, value in vars(ops).items() if name.isupper()}
-    parts = {ops.STARTS, ops.ISOLATED, ops.SURVIVES, ops.FAST, ops.SYMPTOMS, ops.CRON_JOBS, ops.UPGRADE}
+    names = {value for name, value in vars(ops).items() if name.isupper() and isinstance(value, str)}
+    parts = {ops.STARTS, ops.ISOLATED, ops.SURVIVES, ops.FAST, ops.SYMPTOMS, ops.CRON_JOBS, *ops.OF_OLD_CLUSTER}
     phases = {ops.ON_EMPTY_VOLUMES, ops.BEFORE, ops.AFTER}
     assert names - parts - phases - {ops.STRANGER} <= {kind.op for kind in _TYPES}
 

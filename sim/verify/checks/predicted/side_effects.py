@@ -16,7 +16,7 @@ from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.read.manifest_set import in_cluster
 from sim.manifests.read.updates import is_helm_hook, is_made_anew
 from sim.result import Result, Rule, Severity, Step
-from sim.servers.discovered.container import Container, Value
+from sim.servers.discovered.container import Container, Value, parse_image
 from sim.support.object_id import ObjectId
 from sim.support.plain import at, mapping
 from sim.support.wording import some
@@ -128,11 +128,17 @@ def _removed_workloads(old: Inventory, new: Inventory, reported: Collection[Obje
     remaining = {in_cluster(workload.id) for workload in new.workloads if _runs_for_good(workload)}
     renamed = {earlier.id for earlier, _ in application_successions(old, new)}
     renamed |= {succession.old.workload.id for succession in successions(old, new) if succession.new.workload.replicas}
+    added = [_programs_in(workload) for workload in new.workloads if workload.id not in old.objects]
+    renamed |= {workload.id for workload in old.workloads if _programs_in(workload) in added}
     for workload in filter(_runs_for_good, old.workloads):
         is_known = workload.id in reported or workload.id in renamed or in_cluster(workload.id) in remaining
         if not (is_known or is_supplied(workload.id) or workload.created_for):
             what = "gives it no pod" if workload.id in new.objects else "does not have it"
             yield Removed(workload.id, f"it ran in the old version, and the new one {what}", (workload.id,))
+
+
+def _programs_in(workload: Workload) -> list[tuple[str, str]]:
+    return [(parse_image(container.image).repository, container.command_line) for container in workload.containers]
 
 
 def _removed_routes(old: Inventory, new: Inventory) -> Iterator[Removed]:

@@ -22,7 +22,7 @@ NOT_INSTALLED = Rule(
     finds="`helm install` fails, although the objects start when sim applies them itself. It is a warning if a "
     "post-install hook only gave up before its servers were Ready.",
     reason="A new environment, or a recovery on a new cluster, stops at that release.",
-    fix="Correct what Helm's error names.",
+    fix="Correct the template or the field in Helm's quoted error.",
 )
 _FIX_BY_PHASE = {
     "pre": "Make what the hook needs a hook with a lower weight, or run it afterwards or as an init container.",

@@ -15,6 +15,7 @@ from typing import Any
 from sim.cluster.resources import Object
 from sim.manifests.read.documents import parse_objects
 from sim.manifests.read.kinds import is_cluster_wide
+from sim.manifests.read.updates import helm_events
 from sim.support.object_id import ObjectId
 from sim.verify.deployment.adaptations import ensure_mapping, mapping_at
 
@@ -43,7 +44,8 @@ def read_rendering(text: str, written: Collection[ObjectId], namespace: str) -> 
         return replace(object_id, namespace=namespace)
 
     unpaired = {placed(object_id): object_id for object_id in written}
-    documents = {placed(document.id): document.data for document in parse_objects(text).objects}
+    parsed = (document for document in parse_objects(text).objects if not _is_a_test(document.data))
+    documents = {placed(document.id): document.data for document in parsed}
     origins = {object_id: unpaired.pop(object_id) for object_id in documents if object_id in unpaired}
     rendered = []
     for object_id, body in documents.items():
@@ -57,6 +59,11 @@ def read_rendering(text: str, written: Collection[ObjectId], namespace: str) -> 
             metadata.pop("annotations", None)
         rendered.append(Rendered(own_id, body, template, origin))
     return rendered
+
+
+def _is_a_test(body: Object) -> bool:
+    """Only ``helm test`` runs it, and sim's own rendering is without it."""
+    return any(event.startswith("test") for event in helm_events(body))
 
 
 def _take_renamed(object_id: ObjectId, unpaired: dict[ObjectId, ObjectId]) -> ObjectId | None:

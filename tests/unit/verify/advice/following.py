@@ -18,6 +18,7 @@ from sim.verify.checks.accepted.accounts import account_results
 from sim.verify.checks.accepted.jobs import job_results
 from sim.verify.checks.accepted.stray_logins import stray_login_results
 from sim.verify.checks.predicted.readiness import PROBE_MISSING
+from sim.verify.checks.predicted.side_effects import side_effect_results
 from sim.verify.checks.predicted.table import PREDICTIONS
 from sim.verify.checks.predicted.upgrade import upgrade_results
 
@@ -91,7 +92,8 @@ def step_1(folder: Path, text: str, old: str = "") -> list[Result]:
     for check in (account_results, stray_login_results, job_results, *PREDICTIONS):
         results += check(inventory)
     if old:
-        results += upgrade_results(inventory_in(folder, old), inventory)
+        earlier = inventory_in(folder, old)
+        results += (*upgrade_results(earlier, inventory), *side_effect_results(earlier, inventory, elsewhere=()))
     return [result for result in results if result.status is Status.FAIL]
 
 

@@ -234,7 +234,31 @@ _VOLUMES = (
         },
     ),
 )
+_SETTINGS = "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {{name: one, namespace: shop}}\ndata: {{LEVEL: {}}}\n"
+_READS_SETTINGS = "envFrom: [{configMapRef: {name: one}}]"
+_FORCED = "annotations: {argocd.argoproj.io/sync-options: 'Force=true,Replace=true'}, "
 _UPGRADES = (
+    Case(
+        "upgrade-removes-what-served",
+        "a worker",
+        workload("web"),
+        {"Put it back": f"+ {workload('worker')}"},
+        old=workload("web") + workload("worker"),
+    ),
+    Case(
+        "upgrade-leaves-old-settings",
+        "a ConfigMap",
+        workload("web", _READS_SETTINGS) + _SETTINGS.format("debug"),
+        {"a name with a hash": "name: one ==> name: one-7c1e"},
+        old=workload("web", _READS_SETTINGS) + _SETTINGS.format("info"),
+    ),
+    Case(
+        "upgrade-recreates-object",
+        "a forced sync",
+        workload("web").replace("metadata: {name: web, ", f"metadata: {{name: web, {_FORCED}"),
+        {"Remove its hook or force annotation": f"{_FORCED} => "},
+        old=workload("web"),
+    ),
     Case(
         "upgrade-loses-data",
         "a new subPath",

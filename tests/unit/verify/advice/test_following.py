@@ -53,6 +53,7 @@ _REPOSITORY_CASES = [
 _NOT_FOLLOWED = {
     "it changes the application": "blast-radius does-not-reconnect upgrade-breaks-requests journey-loses-writes "
     "journey-repeats-writes journey-writes-stuck upgrade-repeats-writes upgrade-leaves-writes-stuck "
+    "upgrade-costs-more rollback-fails rollback-loses-data rollback-repeats-writes rollback-leaves-writes-stuck "
     "overload-not-survived restarts-under-load resource-grows collateral-failure cronjob-deletes-data",
     "it changes a running server or the cluster": "queue-under-replicated policies-in-force",
     "the edit depends on what a cluster has said": "server-warning not-applied does-not-start "
@@ -64,7 +65,7 @@ _NOT_FOLLOWED = {
     "target-api-missing target-memory-overcommitted",
     "it changes sim.toml": "setting-unusable",
     "it changes a chart, and only Helm renders one": "value-ignored helm-value-without-effect rendering-restarts-pods "
-    "hook-runs-too-early hook-deleted-by-upgrade list-key-repeated",
+    "hook-runs-too-early hook-deleted-by-upgrade list-key-repeated helm-install-fails upgrade-stops-helm",
 }
 """By the reason for which their advice is not followed here."""
 

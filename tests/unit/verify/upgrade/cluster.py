@@ -35,11 +35,12 @@ from sim.verify.deployment.adaptations import Supply, adapt
 from sim.verify.deployment.deploy import deployed
 from sim.verify.deployment.operators.preparation import operators_under_way
 from sim.verify.events import operations as ops
+from sim.verify.events.upgrade import UpgradeBegan
 from sim.verify.observers.http import http_requests
 from sim.verify.observers.servers import ledgers
 from sim.verify.options import LiveOptions
 from sim.verify.supplied.model import Supplies
-from sim.verify.upgrade import drill
+from sim.verify.upgrade import drill, rehearsal
 from sim.verify.upgrade.sides import Upgrade
 from tests.unit.samples.verifications.verify_cluster_sample import Sample, pod_of
 from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, inventory_of, made, seen
@@ -250,7 +251,7 @@ def _supply(inventory: Inventory) -> Supply:
     return Supply(images=dict.fromkeys(images, Provided()) | {UNAVAILABLE: None})
 
 
-def _deploy(objects: Sequence[Object], cluster: Cluster, folder: Path) -> Verification:
+def _deploy(objects: Sequence[Object], cluster: Cluster, folder: Path, drill: str = ops.UPGRADE) -> Verification:
     """One side after its steps."""
     inventory = inventory_of(*objects)
     adapted = adapt(inventory, _supply(inventory))
@@ -263,9 +264,11 @@ def _deploy(objects: Sequence[Object], cluster: Cluster, folder: Path) -> Verifi
     for service in inventory.services:
         port = service.ports[0].number
         history.append(seen(ops.SERVICE_PORT, str(service.id), part=ops.STARTS, port=port, message="", stand_in=False))
-    unit = SimpleNamespace(name="shop", inventory=inventory, manifests=SimpleNamespace(is_whole=True))
+    unit = SimpleNamespace(name="shop", inventory=inventory, manifests=SimpleNamespace(is_whole=True, manifests={}))
     state = RunState(
         supplies=[(unit, Supplies())],
+        clock=platform.recorder.clock,
+        is_deployed=True,
         opened={deployed: platform, operators_under_way: {}},
         evidence=lambda: VerifyEvidence(list(history), inventory, None),
     )
@@ -273,7 +276,7 @@ def _deploy(objects: Sequence[Object], cluster: Cluster, folder: Path) -> Verifi
         units=[unit],
         steps=(Step.SURVIVES,),
         folder=folder,
-        options=LiveOptions(),
+        options=LiveOptions(drills=(drill,)),
         server=None,
         topology=None,
         environment="production",
@@ -294,10 +297,14 @@ class Sides:
         new: Sequence[Object],
         *,
         is_proof: bool = False,
+        drill_name: str = ops.UPGRADE,
     ) -> None:
         self.cluster = Cluster()
         self.upgrade = Upgrade(
-            _deploy(new, Cluster(time=self.cluster.time), folder), _deploy(old, self.cluster, folder), None, is_proof
+            _deploy(new, Cluster(time=self.cluster.time), folder, drill_name),
+            _deploy(old, self.cluster, folder),
+            None,
+            is_proof,
         )
         self.history = self.upgrade.new.once(deployed).recorder.history
 
@@ -310,16 +317,21 @@ class Sides:
         monkeypatch.setattr(http_requests, "all_answers", Cluster.answers)
         monkeypatch.setattr(http_requests, "answers_of", lambda *_: ())
         monkeypatch.setattr(drill, "writing", _writing)
-        monkeypatch.setattr(drill, "supply_for", lambda _context, _cluster, inventory: _supply(inventory))
+        monkeypatch.setattr(rehearsal, "supply_for", lambda _context, _cluster, inventory: _supply(inventory))
+
+    @property
+    def began(self) -> UpgradeBegan | None:
+        return UpgradeBegan.first_in(self.upgrade._attempt.history)
 
     def step(self) -> StepRun:
         """Runs the drill, and returns step 5."""
         self.upgrade.run_control()
-        self.upgrade.run_upgrade()
+        self.upgrade.run_on(self.upgrade.old)
+        self.upgrade.finish()
         return self.upgrade.added_to(StepRun(Step.SURVIVES, (), 0.0))
 
     def run(self) -> list[Result]:
         """Runs the drill, which must end without an error, and returns its own results."""
         results = self.step().results
         assert self.upgrade._unfinished == [], self.upgrade._unfinished[0].message
-        return [result for result in results if result.rule.name.startswith("upgrade-")]
+        return [result for result in results if result.rule.name.startswith(("upgrade-", "rollback-"))]

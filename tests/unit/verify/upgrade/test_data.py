@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from sim.cluster.resources import name_of
-from sim.verify.events.upgrade import UpgradeBegan
 from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, outcomes, service
 from tests.unit.verify.upgrade.cluster import UNAVAILABLE, database, with_spec
 
@@ -70,7 +69,7 @@ def test_a_server_gets_a_few_seconds_to_set_its_new_password(sides, takes_s, out
     cluster = shop.cluster
 
     def set_password():
-        began = UpgradeBegan.first_in(shop.history)
+        began = shop.began
         if began and cluster.time.now_s() > began.t_s + takes_s:
             cluster.directories["data"].password = "second-9b2e"
 

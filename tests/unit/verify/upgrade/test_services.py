@@ -9,7 +9,6 @@ import pytest
 from sim.clock import SystemClock
 from sim.cluster.resources import ENDPOINT_SLICES, PODS
 from sim.support.waiting import poll
-from sim.verify.events.upgrade import UpgradeBegan
 from sim.verify.upgrade import services
 from tests.unit.samples.verifications.verify_cluster_sample import Sample
 from tests.unit.samples.verifications.verify_live_sample import Object, deployment, env, made, outcomes, service
@@ -44,7 +43,7 @@ def test_an_application_gets_time_to_reconnect(sides):
     shop = sides([_web(), _SERVICE], [_web(ANSWERS_500), _SERVICE])
 
     def recover():
-        began = UpgradeBegan.first_in(shop.history)
+        began = shop.began
         if began and shop.cluster.time.now_s() > began.t_s + 45:
             for pod in shop.cluster.items(PODS):
                 pod["spec"]["containers"][0]["image"] = "shop/app:2"

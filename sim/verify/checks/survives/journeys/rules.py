@@ -100,7 +100,7 @@ ROLLBACK_REPEATS_WRITES = replace(
     name=f"{upgrade.OF_ROLLBACK}repeats-writes",
     title="A rollback makes the application carry out a write twice",
     promise="Each write takes effect once in a rollback",
-    finds="As `upgrade-repeats-writes`, on the way back.",
+    finds="With `--against`: as `journey-repeats-writes`, for the writes up to the end of the rollback.",
     reason="The old version does not recognise what the new one has done.",
     fix="Store each job's id under a unique key that both versions use.",
 )
@@ -109,7 +109,7 @@ ROLLBACK_STUCK_WRITES = replace(
     name=f"{upgrade.OF_ROLLBACK}leaves-writes-stuck",
     title="Accepted writes are not carried out after a rollback",
     promise="Accepted writes are carried out after a rollback",
-    finds="As `upgrade-leaves-writes-stuck`, on the way back.",
+    finds="With `--against`: as `journey-writes-stuck`, for the writes up to the end of the rollback.",
     reason="The old workers do not take the jobs that the new version has queued.",
     fix="Release the workers that read a new queue or format first, and its producers later.",
 )

@@ -58,7 +58,7 @@ STOPS_HELM = Rule(
     promise="Helm upgrades each release",
     finds="With `--against`: `helm upgrade` fails, although the new version runs when sim applies its objects itself.",
     reason="The pipeline stops, with the old version or with half of the new one.",
-    fix="Correct what Helm's error names.",
+    fix="Correct the field in Helm's quoted error, or give the release the flag that your pipeline has for it.",
 )
 _INVALID = "422"
 _HOW_TO_ADD_A_KEY = {
