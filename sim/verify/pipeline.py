@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime
 from pathlib import Path
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from sim.verify.checks.judge import VerifyEvidence
     from sim.verify.checks.outcome import Changes
     from sim.verify.incremental.tracker import Tracker
-    from sim.verify.upgrade.baseline import Baseline, Comparison
+    from sim.verify.upgrade.baseline import Baseline, Comparison, OldResults
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -184,18 +184,19 @@ def _old_side(
     evidence = context.state.evidence() if context.state.evidence else None
     is_whole = all(unit.manifests.is_whole for unit in context.units)
 
-    def side(results: Sequence[Result], by_chance: Collection[tuple[str, str, str]]) -> OldSide:
-        return OldSide(comparison.baseline.name, tuple(results), is_whole, tuple(sorted(by_chance)))
+    def side(old: OldResults) -> OldSide:
+        by_chance, partial_steps = tuple(sorted(old.by_chance)), tuple(sorted(old.partial_steps))
+        return OldSide(comparison.baseline.name, tuple(old.results), is_whole, by_chance, partial_steps)
 
-    def changes_with(results: Sequence[Result], by_chance: Collection[tuple[str, str, str]]) -> Changes:
-        against = replace(prepared.saved, old=side(results, by_chance)).report(runs, evidence).against
+    def changes_with(old: OldResults) -> Changes:
+        against = replace(prepared.saved, old=side(old)).report(runs, evidence).against
         assert against  # noqa: S101 - it has an old side
         return against.changes
 
     old = comparison.old_results(old_runs, runs, changes_with)
     for rule, subject in dict.fromkeys(key[:2] for key in sorted(old.by_chance)):
         context.note(f"{rule} of {subject} was seen once, and not in two more runs, so it does not count as worse")
-    return side(old.results, old.by_chance)
+    return side(old)
 
 
 def _conclude(prepared: _Prepared, outcome: _Outcome, *, saves: bool) -> Report:

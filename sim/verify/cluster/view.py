@@ -127,6 +127,8 @@ class WorkloadView:
             pod["status"].get("phase") == "Succeeded" for pod in self.pods(workload)
         ):
             return True
+        if workload.id in self.done_jobs and not self.pods(workload):  # Helm has deleted a pod that was its hook
+            return True
         return len(self.ready_pods(workload)) >= self.wanted(workload)
 
     def address_of(self, service: Service) -> str:

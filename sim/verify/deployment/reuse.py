@@ -20,7 +20,7 @@ from sim.errors import Refused
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.read.kinds import is_custom
-from sim.manifests.read.updates import HOLD_DATA, immutable_changes, is_made_anew, merge_patch
+from sim.manifests.read.updates import HOLD_DATA, immutable_changes, is_helm_hook, is_made_anew, merge_patch
 from sim.support.object_id import ObjectId
 from sim.support.plain import at, entries, walk
 from sim.support.waiting import poll, wait_until
@@ -158,7 +158,7 @@ class Earlier:
         previous = self.objects.get(str(object_id))
         live = previous and self._live(previous)
         if previous is None or not live:
-            has_deleted_itself = at(wanted, "spec", "ttlSecondsAfterFinished") is not None
+            has_deleted_itself = at(wanted, "spec", "ttlSecondsAfterFinished") is not None or is_helm_hook(wanted)
             if not (previous == wanted and has_deleted_itself and object_id in self.platform.view.done_jobs):
                 self.changed[object_id] = create()
         elif why := self.withheld.get(object_id) or _why_volumes_stay(previous, wanted):

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from sim.acceptance import Acceptance
 from sim.manifests.units.guesses import Guessed, without_guessed_errors
-from sim.result import ChartValue, Result, StepRun, all_results
+from sim.result import ChartValue, Result, Step, StepRun, all_results
 from sim.verdict import Entry, Status
 from sim.verify.checks.acceptance import with_acceptances
 from sim.verify.checks.entries import Asked, closed, with_accepted
@@ -34,6 +34,8 @@ class OldSide:
     new_is_whole: bool
     by_chance: tuple[tuple[str, str, str], ...] = ()
     """The keys of the new side's findings that did not repeat."""
+    partial_steps: tuple[Step, ...] = ()
+    """Those that ran only for the new side's findings, and so cannot show what got better."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -174,6 +176,9 @@ class Saved:
 
         old = self.old
         changes = compare_results(old.results, results, new_is_whole=old.new_is_whole, by_chance=old.by_chance)
+        changes = replace(
+            changes, better=tuple(each for each in changes.better if each.rule.step not in old.partial_steps)
+        )
         judged = without_guessed_errors(changes.worse, self.guessed)
         worse = tuple(result for result in judged if result.status is Status.FAIL)
         guessed = [result for result in judged if result.status is Status.UNKNOWN]

@@ -113,8 +113,7 @@ class Copies:
     def start_side_work(self) -> None:
         """It counts as a copy: what it may have disturbed is measured again once it is gone."""
         context, schedule = self.context, self.schedule
-        room = most_clusters(context)
-        if room <= 1 or (work := context.hooks.beside_drills()) is None:
+        if most_clusters(context) <= 1 or (work := context.hooks.beside_drills()) is None:
             return
 
         def run() -> None:
@@ -123,7 +122,7 @@ class Copies:
             finally:
                 schedule.further_copies.discard(_SIDE_WORK)
 
-        self._side_work, self.most = work, min(self.most, room if context.options.jobs else room - 1)
+        self._side_work = work
         schedule.has_copies = True
         schedule.further_copies.add(_SIDE_WORK)
         self._threads.append(threading.Thread(target=run, name="beside the drills", daemon=True))
@@ -144,7 +143,7 @@ class Copies:
         living = [copy for copy in self._copies if copy.state.copy in schedule.further_copies]
         if wanted <= 0 or (load := platform.cluster.host()) is None:
             schedule.may_get_copies = False
-        elif all(copy.has_begun_drills for copy in living):
+        elif _SIDE_WORK not in schedule.further_copies and all(copy.has_begun_drills for copy in living):
             self.start(min(wanted, self._cores.room(load, platform.recorder.clock.now_s(), len(living) + 1)))
         else:
             self._cores.begin_anew()

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, cast
 
 from sim.errors import BadInput
 from sim.report.redacted_results import redacted_results
-from sim.result import LIVE_STEPS, Result, Step, StepRun, all_results
+from sim.result import Result, Step, StepRun, all_results, has_live_step
 from sim.verdict import Status
 from sim.verify.checks.outcome import Changes
 from sim.verify.checks.predicted.confirmation import settled
@@ -47,10 +47,11 @@ class Baseline:
 
 @dataclass(frozen=True, slots=True)
 class OldResults:
-    """They are redacted. ``by_chance``: the new side's findings that did not repeat."""
+    """They are redacted. For the other fields, see :class:`.saved.model.OldSide`."""
 
     results: Sequence[Result] = ()
     by_chance: Collection[Key] = ()
+    partial_steps: Collection[Step] = ()
 
 
 @dataclass(slots=True)
@@ -66,11 +67,12 @@ class _Installation:
 
     def run(self) -> None:
         old = self.old
-        hooks = replace(old.hooks, after_last_step=lambda: self.upgrade.run_on(old))
         if self.is_beside_drills:
             old.state.yields_cpu = True
-            hooks = replace(hooks, on_progress=self._unless_cancelled, on_started=_stop_yielding_cpu)
-        old = replace(old, hooks=hooks)
+            old = replace(old, hooks=Hooks(on_progress=self._unless_cancelled, on_started=_stop_yielding_cpu))
+        # It is deployed also if step 3 was not asked for, and only a live step has what sim supplies.
+        deployed = replace(old, steps=(*old.steps, Step.STARTS))
+        old = replace(old, hooks=replace(old.hooks, after_last_step=partial(self.upgrade.run_on, deployed)))
         self.runs = list(run_steps(old, accounts_for_symptoms=self.accounts_for_symptoms))
 
     def cancel(self) -> None:
@@ -121,15 +123,15 @@ class Comparison:
         return self._installation
 
     def _install(self, old: Verification) -> _Installation:
-        """Without a drill of the new side's own, all steps but the last are quick."""
+        """It leaves step 4 out, too, where the new side has drills: that is then measured only for its findings."""
         new = self.new
-        accounts = not any(step in LIVE_STEPS for step in new.steps) or accounting_step(new) is not Step.SURVIVES
-        later = {Step.SURVIVES, Step.FAST} if accounts else {Step.ISOLATED, Step.SURVIVES, Step.FAST}
+        accounting = accounting_step(new) if has_live_step(new.steps) else None
+        later = {Step.SURVIVES, Step.FAST, *([Step.ISOLATED] if accounting is Step.SURVIVES else [])}
         steps = tuple(step for step in old.steps if step not in later)
         # A shortened delay would count as a change, and restart its server.
         options = replace(old.options, shortens_delays=False)
         first = _on_a_new_cluster(replace(old, steps=steps, options=options), new.folder, _OLD_FOLDER)
-        return _Installation(first, self.upgrade, accounts and Step.STARTS in steps)
+        return _Installation(first, self.upgrade, accounts_for_symptoms=accounting in steps)
 
     def run_old_side(self) -> Sequence[StepRun] | None:
         """Runs its first steps and the upgrade, unless that is done. None if it is the same as the new side."""
@@ -153,34 +155,32 @@ class Comparison:
         self,
         old_runs: Sequence[StepRun],
         new_runs: Sequence[StepRun],
-        changes_with: Callable[[Sequence[Result], Collection[Key]], Changes],
+        changes_with: Callable[[OldResults], Changes],
     ) -> OldResults:
-        """Measures again what seems worse. ``changes_with``: see :class:`.remeasuring.Remeasuring`."""
+        """Measures again what seems worse. ``changes_with`` compares the new side with such results."""
         old, evidence = self.old, self.new.state.evidence
         if old is None or evidence is None or self._installation is None:
             return OldResults(_results_of(old_runs))
         if self.baseline.is_drilled_wholly:
             old_runs = self._with_all_steps(old, old_runs)
         new_predictions, old_predictions = _predictions(new_runs), _predictions(old_runs)
+        partial_steps = set(old.steps) - {run.step for run in old_runs}
         remeasuring = Remeasuring(
             new=_results_of(new_runs),
             old=_results_of(old_runs),
             measured_steps={run.step for run in old_runs},
             predicted_anew=new_predictions - old_predictions,
-            changes_with=changes_with,
+            changes_with=lambda results, by_chance: changes_with(OldResults(results, by_chance, partial_steps)),
             turns_for=RepeatFinder(evidence()).turns_for,
             measure_old=partial(self._measure, old, _OLD_FOLDER),
             measure_new=partial(self._measure, self._new_again, _AGAIN_FOLDER),
         )
         remeasuring.run()
-        # A prediction that only the new side's drills have settled would pass for one that is gone.
-        settled_keys = new_predictions - _predictions(settled(new_runs))
-        decided = {
-            each.key for each in remeasuring.old if each.rule.step is Step.SURVIVES and each.status is Status.FAIL
-        }
-        unsettled = (result for result in remeasuring.old if _is_prediction(result))
-        stale = {id(result) for result in unsettled if result.key in settled_keys | decided}
-        return OldResults([result for result in remeasuring.old if id(result) not in stale], remeasuring.by_chance)
+        # A prediction that no drill of the old side has settled would pass for one that is gone.
+        decided = new_predictions - _predictions(settled(new_runs))
+        decided |= {each.key for each in remeasuring.old if each.status is Status.FAIL and not _is_prediction(each)}
+        results = [each for each in remeasuring.old if not (_is_prediction(each) and each.key in decided)]
+        return OldResults(results, remeasuring.by_chance, partial_steps)
 
     @property
     def _new_again(self) -> Verification:

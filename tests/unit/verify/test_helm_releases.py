@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 import yaml
 
@@ -9,6 +11,7 @@ from sim.support.object_id import ObjectId
 from sim.verify.checks.starts.releases import judge_installations
 from sim.verify.checks.subjects import Subjects
 from sim.verify.deployment.helm.merging import as_yaml, merged, read_rendering
+from sim.verify.deployment.helm.releases import ChartRelease, next_wave
 from sim.verify.events import operations as ops
 from tests.unit.samples.verifications.verify_live_sample import deployment, inventory_of, seen
 
@@ -97,3 +100,27 @@ def test_what_fails_without_helm_too_has_only_its_own_result() -> None:
 
 def test_without_a_release_there_is_no_result() -> None:
     assert not list(judge_installations((), Subjects(inventory_of(deployment("web")))))
+
+
+def _release(name: str, *objects: dict) -> ChartRelease:
+    manifests = {
+        ObjectId("shop", body["kind"], body["metadata"]["name"]): SimpleNamespace(data=body) for body in objects
+    }
+    return ChartRelease(SimpleNamespace(name=name), manifests)
+
+
+def test_a_release_comes_after_those_that_it_names_whatever_sim_guesses() -> None:
+    account = {"kind": "Secret", "metadata": {"name": "account"}}
+    releases = [
+        _release("app", deployment("app"), deployment("cache")),
+        _release("db", deployment("db", envFrom=[{"secretRef": {"name": "account"}}])),
+        _release("secrets", account),
+    ]
+    app, cache, db = (ObjectId("shop", "Deployment", name) for name in ("app", "cache", "db"))
+
+    def first_of(left: list[ChartRelease], named: dict) -> list[str]:
+        return [release.name for release in next_wave(left, named, {app: {db, cache}, db: {cache}})]
+
+    assert first_of(releases, {app: {db}}) == ["secrets"]
+    assert first_of(releases[:2], {app: {db}}) == ["db"]
+    assert first_of(releases[:2], {}) == ["app", "db"]

@@ -95,8 +95,9 @@ class HelmCommand:
         """The workloads that Helm has created, and that are not up or have not completed."""
         unfinished = [workload for workload in self._workloads() if not self.has_arrived(workload)]
         awaited = next(filter(self.is_awaited, unfinished), None)
-        if awaited and self._last_awaited and self._is_hook(self._last_awaited) and awaited.id != self._last_awaited.id:
-            self.platform.view.done_jobs.add(self._last_awaited.id)  # Helm runs one after the other, and may delete it
+        last = self._last_awaited
+        if awaited and last and awaited.id != last.id and last.runs_to_completion and self._is_hook(last):
+            self.platform.view.done_jobs.add(last.id)  # Helm runs one after the other, and may delete it
         self._last_awaited = awaited or self._last_awaited
         return unfinished
 

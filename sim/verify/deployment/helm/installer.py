@@ -10,9 +10,11 @@ from functools import partial
 from sim.cluster.applying import Applier
 from sim.cluster.inspection.readiness import has_condition
 from sim.history import Outcome
+from sim.manifests.discover.connections.dependencies import dependencies
 from sim.manifests.discover.inventory import Inventory
 from sim.manifests.read.kinds import is_custom
 from sim.support.object_id import ObjectId
+from sim.support.redaction import GATE
 from sim.verify.deployment.adaptations import Adapted
 from sim.verify.deployment.applying import AdaptedManifests, delete_jobs
 from sim.verify.deployment.helm.command import HelmCommand, supervise
@@ -20,7 +22,7 @@ from sim.verify.deployment.helm.kept import KeptRelease
 from sim.verify.deployment.helm.merging import Rendered
 from sim.verify.deployment.helm.post_rendering import PostRenderer, offered_to_helm
 from sim.verify.deployment.helm.process import INSTALL, UPGRADE
-from sim.verify.deployment.helm.releases import ChartRelease
+from sim.verify.deployment.helm.releases import ChartRelease, next_wave
 
 
 @dataclass(slots=True, eq=False)
@@ -86,19 +88,11 @@ class Installer:
         return [replace(answer, body=self.manifests.withholding_ttl(answer.id, answer.body)) for answer in answers]
 
     def waves(self, awaited: Mapping[ObjectId, Collection[ObjectId]]) -> Iterator[list[ChartRelease]]:
-        """The releases that are installed together, each after those that it needs.
-
-        ``awaited``: the servers of each workload.
-        """
+        """Yields the releases that are installed together. ``awaited``: the servers that each workload may need."""
         left = [planned.command.release for planned in self._planned if not planned.is_settled]
-
-        def needs(release: ChartRelease, other: ChartRelease) -> bool:
-            servers = (server for object_id in release.manifests for server in awaited.get(object_id, ()))
-            return release.needs_objects_of(other) or not other.manifests.keys().isdisjoint(servers)
-
+        named = dependencies(self.manifests.platform.inventory)
         while left:
-            counts = {release: sum(needs(release, other) for other in left if other is not release) for release in left}
-            wave = [release for release in left if not counts[release]] or left
+            wave = next_wave(left, named, awaited)
             left = [release for release in left if release not in wave]
             yield wave
 
@@ -163,7 +157,7 @@ class Installer:
         manifests, platform = self.manifests, self.manifests.platform
         ended = planned.command.ended
         if planned.kept and ended:
-            why = f"it waited for {ended.target} in vain" if ended.awaited else ended.message
+            why = f"it waited for {ended.target} in vain" if ended.awaited else GATE.redact(ended.message)
             platform.note(f"helm {ended.command} {ended.release} failed, so sim has applied its objects itself: {why}")
         manifests.left_to_helm -= objects
         jobs = [workload for workload in platform.workloads if workload.id in objects and workload.id.kind == "Job"]
@@ -171,4 +165,6 @@ class Installer:
         for object_id in objects - platform.view.done_jobs:
             manifests.applied_s.pop(object_id, None)
         self._note_applied(objects & platform.view.done_jobs)
+        if planned.kept:
+            planned.kept.note_applied(objects & platform.view.done_jobs)
         manifests.apply(each for each in objects if each not in platform.provided and not is_custom(each))

@@ -13,6 +13,7 @@ from sim.cluster.applying import Applier
 from sim.cluster.resources import Object
 from sim.errors import Refused
 from sim.manifests.discover.inventory import Inventory
+from sim.manifests.read.kinds import is_custom
 from sim.manifests.read.updates import helm_runs, is_helm_hook
 from sim.support.object_id import ObjectId
 from sim.support.plain import mapping, walk
@@ -160,7 +161,8 @@ class PostRenderer:
         if rendered.origin is None:
             return rendered.id not in self.platform.applied  # or else another source has it too
         is_needed_hook = helm_runs(rendered.body, self.command) or helm_runs(rendered.body, ROLLBACK)
-        return rendered.origin in self.offered or (is_needed_hook and rendered.origin not in self.platform.applied)
+        is_unadapted = rendered.origin not in self.platform.applied and not is_custom(rendered.id)
+        return rendered.origin in self.offered or (is_needed_hook and is_unadapted)
 
     @cached_property
     def _all_adapted(self) -> Adapted:

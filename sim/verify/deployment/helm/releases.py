@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections import Counter, defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from sim.cluster.api import KubernetesApi
@@ -15,6 +15,7 @@ from sim.verify.deployment.applying import defined_kinds
 
 _NAMED_BY_PODS = frozenset({"Secret", "ConfigMap", "ServiceAccount", "PersistentVolumeClaim"})
 _DEPLOYED = "deployed"
+_Needs = Mapping[ObjectId, Collection[ObjectId]]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -43,7 +44,30 @@ class ChartRelease:
         if not other.defined_kinds.isdisjoint(object_id.kind for object_id in self.manifests):
             return True
         text = json.dumps([manifest.data.get("spec") for manifest in self.manifests.values()], default=str)
-        return any(f'"{each.name}"' in text for each in other.manifests if each.kind in _NAMED_BY_PODS)
+        namespaces = {object_id.created_in for object_id in self.manifests}
+        nameable = (each for each in other.manifests if each.kind in _NAMED_BY_PODS and each.created_in in namespaces)
+        return any(f'"{each.name}"' in text for each in nameable)
+
+    def needs_workloads_of(self, other: ChartRelease, needs: _Needs) -> bool:
+        return any(needed in other.manifests for client in self.manifests for needed in needs.get(client, ()))
+
+
+def next_wave(releases: Sequence[ChartRelease], named: _Needs, guessed: _Needs) -> list[ChartRelease]:
+    """Those that need none of the others. A need that the manifests have ``named`` outweighs a ``guessed`` one.
+
+    Releases that need each other go together.
+    """
+
+    def independent(
+        among: Sequence[ChartRelease], needs: Callable[[ChartRelease, ChartRelease], bool]
+    ) -> list[ChartRelease]:
+        free = [each for each in among if not any(needs(each, other) for other in among if other is not each)]
+        return free or list(among)
+
+    first = independent(
+        releases, lambda each, other: each.needs_workloads_of(other, named) or each.needs_objects_of(other)
+    )
+    return independent(first, lambda each, other: each.needs_workloads_of(other, guessed))
 
 
 def releases_in(manifests: ManifestSet) -> list[ChartRelease]:
