@@ -155,7 +155,8 @@ class Rule:
         self, status: Status, subject: object, message: str, evidence: tuple[str, ...], details: Details
     ) -> Result:
         complete: Details = {"severity": self.severity, **details}
-        return Result(self, status, str(subject), message, evidence, **complete)
+        lines = tuple(map(str, evidence))  # a subclass, such as a check's DataFault, could not be stored
+        return Result(self, status, str(subject), message, lines, **complete)
 
 
 @dataclass(frozen=True, slots=True)

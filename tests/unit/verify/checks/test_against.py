@@ -5,8 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
+import msgspec
 import pytest
 
+from sim.checks.findings import DataFault
 from sim.facts import NO_FACTS, Facts, Problem
 from sim.not_checked import NotChecked
 from sim.result import Origin, Result, Rule, Severity, Step
@@ -118,3 +120,9 @@ def test_another_missing_secret_is_worse_and_another_number_is_not(
     assert [finding.facts.referenced for finding in changes.worse] == ["Secret second"]
     assert len(changes.better) + changes.unchanged == len(old)
     assert len(changes.better) == int("first" not in secrets)
+
+
+def test_the_old_sides_loss_can_be_stored() -> None:
+    lost = WRITES_LOST.failed(_DB, "lost", DataFault("3 rows are missing"))
+
+    assert msgspec.to_builtins([lost, _KEPT])[0]["evidence"] == ("3 rows are missing",)
