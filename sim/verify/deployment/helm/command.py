@@ -33,8 +33,8 @@ class HelmCommand:
     command: str
     platform: Deployed
     post_render: Callable[[str], Sequence[Rendered]] = lambda _text: ()
-    follows_sims_changes: bool = False
-    """Whether sim may have changed the objects since Helm has. Server-side apply would then not remove a field."""
+    updates_a_stack: bool = False
+    """sim may have changed its objects since Helm has, and server-side apply would then not remove a field."""
     objects: list[ObjectId] = field(default_factory=list)
     """Those that Helm applies, once it has rendered them."""
     ended: HelmEnded | None = None
@@ -62,8 +62,9 @@ class HelmCommand:
             uid_of(live) for hook in hooks for live in (view.controller(hook), *view.pods(hook)) if live
         }
         flags = installation.use.flags_for(self.command)
-        if self.follows_sims_changes:
-            flags += ["--server-side=false", "--take-ownership"]
+        if self.updates_a_stack:
+            # Given no value at all, Helm would keep those that the user has just removed.
+            flags += ["--server-side=false", "--take-ownership", "--reset-values"]
         else:
             flags.append(f"--server-side={str(installation.use.applies_on_server).lower()}")
         helm = running_helm(

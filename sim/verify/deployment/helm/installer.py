@@ -74,7 +74,7 @@ class Installer:
             command=name,
             platform=platform,
             post_render=partial(self._post_render, renderer, kept),
-            follows_sims_changes=name == UPGRADE,
+            updates_a_stack=name == UPGRADE,
         )
         return _Planned(command, offered, kept)
 

@@ -12,7 +12,7 @@ from sim.history import Outcome
 from sim.manifests.read.updates import helm_runs, is_helm_hook
 from sim.support.object_id import ObjectId
 from sim.verify.deployment.adaptations import ensure_mapping
-from sim.verify.deployment.applying import AdaptedManifests
+from sim.verify.deployment.applying import AdaptedManifests, without_ttl
 from sim.verify.deployment.helm.merging import Rendered
 from sim.verify.deployment.helm.process import INSTALL, UPGRADE
 from sim.verify.deployment.helm.releases import ChartRelease, Revisions
@@ -79,15 +79,25 @@ class KeptRelease:
             return is_of_both and previous != wanted and self._is_helms(object_id)
         if previous != wanted or object_id in self.earlier.withheld:
             return True
-        return self.earlier.has_failed(object_id) if object_id.kind == "Job" else not self.earlier.is_present(object_id)
+        if not self.earlier.is_present(object_id):
+            return not self._has_deleted_itself(object_id)
+        return object_id.kind == "Job" and self.earlier.has_failed(object_id)
 
     def without_what_stays(self, offered: Collection[ObjectId]) -> set[ObjectId]:
         """Those that an upgrade gets."""
         helms = set(filter(self._is_helms, offered))
         objects = self.manifests.objects
         idle = {each for each in helms if is_helm_hook(objects[each]) and not helm_runs(objects[each], UPGRADE)}
+        idle |= set(filter(self._has_deleted_itself, helms))
         self._leave_as_they_are(idle)
         return helms - idle
+
+    def _has_deleted_itself(self, object_id: ObjectId) -> bool:
+        """Helm would run such a Job again, although it has not changed."""
+        wanted = self.manifests.objects[object_id]
+        is_unchanged = wanted == self.earlier.objects.get(str(object_id)) and not is_helm_hook(wanted)
+        is_done = object_id in self.manifests.platform.view.done_jobs
+        return is_unchanged and is_done and without_ttl(wanted) != wanted and not self.earlier.is_present(object_id)
 
     def _leave_as_they_are(self, objects: Collection[ObjectId]) -> None:
         platform = self.manifests.platform
