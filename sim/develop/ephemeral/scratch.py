@@ -21,6 +21,8 @@ _SCRATCH_FILE = re.compile(
     r"|(?:counter|gauge_\w+|histogram|summary)_\d+\.db",  # Prometheus' client, with several processes
     re.IGNORECASE,
 )
+_MOUNT_POINTS = frozenset({"/etc/hostname", "/etc/hosts", "/etc/resolv.conf"})
+"""The runtime makes them at each start of a container."""
 _OF_USERS = re.compile(r"uploads?|media|attachments?", re.IGNORECASE)
 _BUILD_OUTPUT = frozenset({"dist", "build", "target", "out", "bin", "obj", "vendor", "site-packages"})
 _DATABASE = re.compile(r"\.(?:db|sqlite3?|rdb|mdb|duckdb|bolt)(?:-wal|-journal)?$", re.IGNORECASE)
@@ -29,7 +31,7 @@ _DATABASE = re.compile(r"\.(?:db|sqlite3?|rdb|mdb|duckdb|bolt)(?:-wal|-journal)?
 def is_scratch(path: str) -> bool:
     """Below a directory of uploads nothing is: users choose those names."""
     *directories, name = PurePosixPath(path).parts
-    if _SCRATCH_TREE.search(path):
+    if path in _MOUNT_POINTS or _SCRATCH_TREE.search(path):
         return True
     for directory in directories:
         if _OF_USERS.fullmatch(directory):
