@@ -24,3 +24,4 @@ HOST_ASPECTS = {
     Problem.SERVICE_WITHOUT_PODS: "its Service selects none of these pods",
 }
 """Users accept findings by these words, in aspects and cause keys. They stay when the messages are reworded."""
+AFTER_UPGRADE = "upgrade-leaves-pods-failing"

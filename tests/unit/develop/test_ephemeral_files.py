@@ -53,6 +53,7 @@ def _file(pod, modified_s, *, path="/srv/state", size_bytes=10, changed_s=None):
         "/srv/app/storage/logs/laravel.log",
         "/app/access.log.1",
         "/app/server.pid",
+        "/etc/hosts",
         "/root/.ash_history",
         "/metrics/counter_7.db",
     ],

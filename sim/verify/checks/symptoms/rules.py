@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from sim.result import Rule, Severity, Step
-from sim.verify.checks.predicted import upgrade
+from sim.verify.checks import rule_names
 
 EXPLAINED = Rule(
     "symptoms-explained",
@@ -101,7 +101,7 @@ NOT_SERVED = Rule(
     fix="Name a page below it under urls in sim.toml. If there is none, add a rewrite or set the base path.",
 )
 AFTER_UPGRADE = Rule(
-    f"{upgrade.PREFIX}leaves-pods-failing",
+    rule_names.AFTER_UPGRADE,
     Step.SURVIVES,
     Severity.ERROR,
     "Pods fail after the upgrade",

@@ -9,13 +9,13 @@ from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Origin, Result, Rule, Severity, Step
 from sim.verdict import Status
+from sim.verify.checks import rule_names
 from sim.verify.checks.predicted import upgrade as predicted
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.journeys.judge import judge_journeys
 from sim.verify.checks.survives.journeys.rules import IN_ROLLBACK, NOT_TESTED, ROLLBACK_LOSES_DATA
 from sim.verify.checks.survives.upgrade.judge import STOPS_HELM, judge_upgrade
 from sim.verify.checks.survives.upgrade.services import BREAKS_REQUESTS
-from sim.verify.checks.symptoms.rules import AFTER_UPGRADE
 from sim.verify.events import operations as ops
 from sim.verify.events.journey_names import journey_name
 from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite
@@ -37,7 +37,7 @@ _WHAT_FAILS = {
     predicted.STALLS.name: ("start", "Its old version does not become Ready again."),
     predicted.BREAKS_LOGIN.name: ("login", "It rejects the old version's accounts."),
     BREAKS_REQUESTS.name: ("requests", "Its old version fails a request that it answered before the upgrade."),
-    AFTER_UPGRADE.name: ("", ""),
+    rule_names.AFTER_UPGRADE: ("", ""),
 }
 """A rule of the upgrade → the aspect and the message in a rollback, where its own would not do."""
 _WHAT_HOLDS = {
