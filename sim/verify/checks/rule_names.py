@@ -9,6 +9,7 @@ NOT_STARTED = "does-not-start"
 NOT_APPLIED = "not-applied"
 NO_IMAGE = "image-missing"
 SINGLE_POINT = "single-point-of-failure"
+AFTER_UPGRADE = "upgrade-leaves-pods-failing"
 NOT_TESTED = "journey-not-tested"
 NOT_SURVIVED = "overload-not-survived"
 GROWS = "resource-grows"
@@ -24,4 +25,3 @@ HOST_ASPECTS = {
     Problem.SERVICE_WITHOUT_PODS: "its Service selects none of these pods",
 }
 """Users accept findings by these words, in aspects and cause keys. They stay when the messages are reworded."""
-AFTER_UPGRADE = "upgrade-leaves-pods-failing"
