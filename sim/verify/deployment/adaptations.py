@@ -149,7 +149,7 @@ def _adapt_object(adapted: Adapted, object_id: ObjectId, body: Object, storage_c
             adapted.note(object_id, change)
 
 
-def _why_not_run(job: Mapping[str, Any], *, all_helm_hooks: bool) -> str:
+def _why_not_run(job: Mapping[str, Any], *, all_helm_hooks: bool = False) -> str:
     if is_helm_hook(job) and not (all_helm_hooks or helm_runs(job, "install")):
         return "it is a Helm hook that an installation does not run"
     phases = at(job, "metadata", "annotations", "argocd.argoproj.io/hook")
