@@ -13,6 +13,7 @@ import pytest
 from tests.docker.judged_again import assert_judged_alike
 from tests.docker.kept import SIM
 from tests.docker.programs.releases import deployment, journey_in
+from tests.recordings.kept_runs import keep_run
 
 _TOKEN = "opens-nothing-52d9"
 
@@ -55,6 +56,7 @@ def test_helm_rejects_what_sim_could_apply_itself(tmp_path: Path) -> None:
 
 
 @pytest.mark.gate
+@pytest.mark.recorded
 def test_upgrade_and_rollback(tmp_path: Path) -> None:
     changes = {
         "drops": {"version": 2, "migration": "ALTER TABLE orders DROP COLUMN note"},
@@ -67,6 +69,7 @@ def test_upgrade_and_rollback(tmp_path: Path) -> None:
     settings = urls + deployment("new", changes) + deployment("old", old) + journey_in("drops") + journey_in("adds")
 
     results = _verify(tmp_path, settings, "--against", "old", "--steps", "1,5", "--drills", "rollback")
+    keep_run("rollback", tmp_path / "reports/verify/latest")
 
     assert _found(results, "FAIL", "upgrade-", "rollback-") == {
         ("rollback-fails", "drops/web"),

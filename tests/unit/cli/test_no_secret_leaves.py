@@ -201,6 +201,7 @@ _WRITE_NO_REPORT = {
     "documented/report/merged.py": "a copy of the topology",
     "documented/report/histograms.py": "percentiles",
     "documented/run/execution.py": "a copy of the topology",
+    "verify/deployment/helm/process.py": "what Helm applies, in a private temporary folder",
     "verify/deployment/reuse.py": "the private state of a kept cluster",
     "verify/fixes/fix.py": "a patch, which must apply and so leaves lines with secrets out",
     "verify/fixes/tree.py": "a temporary copy of the manifests",

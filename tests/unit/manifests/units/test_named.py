@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import subprocess
 from pathlib import Path
 
@@ -135,7 +136,8 @@ def test_diff_and_against_compare_two_deployments(sim):
     write(_FILES)
     assert "office/back" in sim("diff", "staging", "production", "--no-server").stdout
     assert sim("verify", "staging", "--against", "production", *_STATIC).returncode == 1
-    assert sim("verify", "production", "--against", "staging", *_STATIC).returncode == 0
+    back = sim("verify", "production", "--against", "staging", *_STATIC, "--json")
+    assert {each["rule"] for each in json.loads(back.stdout)["against"]["worse"]} == {"upgrade-removes-what-served"}
 
 
 @pytest.mark.parametrize(

@@ -85,6 +85,6 @@ def test_the_table_names_drills_that_exist():
 
 
 def test_each_drill_but_the_upgrade_is_a_fault_of_a_stack():
-    options = {drill.option for drill in DRILLS} - {"upgrade"}
+    options = {drill.option for drill in DRILLS} - {"upgrade", "rollback"}
     assert DRILL_FAULTS.keys() <= options
     assert all(kind_of(option).summary for option in options)
