@@ -155,8 +155,7 @@ class Rule:
         self, status: Status, subject: object, message: str, evidence: tuple[str, ...], details: Details
     ) -> Result:
         complete: Details = {"severity": self.severity, **details}
-        lines = tuple(map(str, evidence))  # a subclass, such as a check's DataFault, could not be stored
-        return Result(self, status, str(subject), message, lines, **complete)
+        return Result(self, status, str(subject), message, evidence, **complete)
 
 
 @dataclass(frozen=True, slots=True)

@@ -45,9 +45,14 @@ def save(folder: Path, saved: Saved, evidence: VerifyEvidence | None, topology: 
         inventory = _redacted(to_document(evidence.inventory, places), redact)
         if topology:
             (folder / TOPOLOGY_FILE).write_text(topology, encoding="utf-8")
-    fields = with_stored_keys(msgspec.to_builtins(saved))
+    fields = with_stored_keys(as_builtins(saved))
     document = {"schema": SCHEMA, "has_facts": True, "saved": fields, "inventory": inventory}
     write_gated(folder / EVIDENCE_FILE, json.dumps(document) + "\n")
+
+
+def as_builtins(value: object) -> Any:
+    """The evidence of the old side's results may have a check's DataFault, which is a subclass of str."""
+    return msgspec.to_builtins(value, enc_hook=str)
 
 
 def _write_history(path: Path, evidence: VerifyEvidence, redact: Callable[[str], str]) -> None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
-import msgspec
 import pytest
 
 from sim.checks.findings import DataFault
@@ -22,6 +21,7 @@ from sim.verify.checks.survives.availability import SINGLE_POINT
 from sim.verify.checks.survives.data.durability import WRITES_LOST
 from sim.verify.checks.survives.recovery import NO_RETURN
 from sim.verify.earlier_releases import with_facts
+from sim.verify.saved.writing import as_builtins
 from tests.unit.samples.auditing import audit_manifests
 from tests.unit.samples.repositories import deployment
 
@@ -125,4 +125,4 @@ def test_another_missing_secret_is_worse_and_another_number_is_not(
 def test_the_old_sides_loss_can_be_stored() -> None:
     lost = WRITES_LOST.failed(_DB, "lost", DataFault("3 rows are missing"))
 
-    assert msgspec.to_builtins([lost, _KEPT])[0]["evidence"] == ("3 rows are missing",)
+    assert as_builtins([lost, _KEPT])[0]["evidence"] == ("3 rows are missing",)
