@@ -48,7 +48,7 @@ _CHART = Path(__file__).parents[1] / "docker/programs/release_chart"
 _SLOW_JOB_S = 3
 _SINCE, _SINCE_TARGET = "verify --since", 0.2
 _REPOSITORY = Path(__file__).parents[2]
-_PASSED, _JUDGED, _UNKNOWN = (0,), (0, 1), 3
+_PASSED, _JUDGED = (0,), (0, 1)
 _MAX_ATTEMPTS_OF_EARLIER_COMMIT = 3
 """It has defects that were fixed since. The present code gets one attempt."""
 
@@ -172,11 +172,8 @@ def _get_images(python: Path, copy: Path, tree: Tree) -> None:
 def _verify(python: Path, copy: Path, tree: Tree, reports: Path, work: str) -> _Costs:
     shutil.copytree(tree.folder, copy, symlinks=True)
 
-    # Release 0.7.0 may do all the work of --against, and then fail to save the old side's results.
-    good = (*_JUDGED, _UNKNOWN) if work == "pull-request" and python != Path(sys.executable) else _JUDGED
-
     def verify(*options: str) -> _Cost:
-        return _sim(python, copy, ("verify", *tree.arguments, "--report", str(reports), *options), good)
+        return _sim(python, copy, ("verify", *tree.arguments, "--report", str(reports), *options), _JUDGED)
 
     costs = {work: verify()}
     if tree.patch:

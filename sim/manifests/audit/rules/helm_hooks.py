@@ -12,7 +12,6 @@ from sim.manifests.audit.model import AuditRule, Remark, Severity
 from sim.manifests.audit.pod_references import made_secrets, required_by
 from sim.manifests.read.manifest_set import Manifest, Release
 from sim.support.plain import at, labels
-from sim.support.settings.helm_flags import NO_HOOKS
 
 _HOOK = "helm.sh/hook"
 _ARGO_HOOK = "argocd.argoproj.io/hook"
@@ -53,7 +52,7 @@ def _hook_of(manifest: Manifest) -> _Hook:
 def _runs_hooks(release: Release | None) -> bool:
     if release is None:
         return False
-    return release.installation is None or NO_HOOKS not in release.installation.use.flags
+    return release.installation is None or release.installation.use.runs_hooks
 
 
 def _with_helms_hooks(audited: Audited) -> list[Manifest]:

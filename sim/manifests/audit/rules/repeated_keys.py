@@ -13,7 +13,6 @@ from sim.manifests.read.manifest_set import FieldPath, Manifest
 from sim.manifests.read.placeholders import MADE_UP
 from sim.manifests.read.updates import is_helm_hook
 from sim.support.object_id import ObjectId
-from sim.support.settings.helm_flags import NO_HOOKS
 
 _Keys = Mapping[str, tuple[str, ...]]
 """Lists, each with the fields that identify an entry: its ``x-kubernetes-list-map-keys``."""
@@ -46,7 +45,7 @@ def _is_applied_on_server(manifest: Manifest) -> bool:
     installation = manifest.release.installation if manifest.release else None
     if installation is None or is_custom(manifest.id):
         return False
-    is_skipped = NO_HOOKS in installation.use.flags and is_helm_hook(manifest.data)
+    is_skipped = not installation.use.runs_hooks and is_helm_hook(manifest.data)
     return installation.use.applies_on_server and not is_skipped
 
 
