@@ -23,9 +23,14 @@ def _redacted(result: Result) -> Result:
         aspect=GATE.redact(result.aspect),
         fix=GATE.redact(result.fix),
         found=GATE.redact(result.found),
-        evidence=GATE.redact_all(result.evidence),
+        evidence=tuple(map(_redacted_line, result.evidence)),
         facts=_redacted_facts(result, message),
     )
+
+
+def _redacted_line(line: str) -> str:
+    """A subclass, such as a data fault, comes from a history that is redacted already. Its ids must stay whole."""
+    return GATE.redact(line) if type(line) is str else line
 
 
 def _redacted_facts(result: Result, redacted_message: str) -> Facts:

@@ -11,6 +11,7 @@ import re
 import threading
 from collections.abc import Iterable, Iterator
 from dataclasses import fields, is_dataclass, replace
+from enum import Enum
 from typing import Any, TypeVar
 
 from sim.support.secret_syntax import Span, generated_passwords, is_distinctive, password_starts, url_logins
@@ -162,8 +163,7 @@ class Gate:
 
     def _redact_all(self, value: Any) -> Any:
         if isinstance(value, str):
-            # A subclass has sim's own words: an enum's member, or a data fault with the ids of test writes.
-            return self.redact(value) if type(value) is str else value
+            return value if isinstance(value, Enum) else self.redact(value)
         if is_dataclass(value) and not isinstance(value, type):
             redacted = {field.name: self._redact_all(getattr(value, field.name)) for field in fields(value)}
             return replace(value, **redacted)

@@ -13,6 +13,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from sim.checks.findings import DataFault
 from sim.documented.record import Record
 from sim.documented.report.write import write_run
 from sim.engine.output.log_excerpt import log_excerpt
@@ -71,9 +72,10 @@ def test_no_given_secret_remains_in_any_text(text: str, secrets: list[str]) -> N
 
 def test_every_string_of_a_record_is_redacted_and_nothing_else_changes(topology: Topology) -> None:
     record = sample_record(topology)
+    evidence = (SECRET, DataFault(f"the orders cannot be read: {SECRET}"))
     tainted = replace(
         record,
-        scenarios=(replace(record.scenarios[0], reason=f"x {SECRET}", evidence=(SECRET,), numbers={SECRET: 1.0}),),
+        scenarios=(replace(record.scenarios[0], reason=f"x {SECRET}", evidence=evidence, numbers={SECRET: 1.0}),),
         departures=(replace(record.departures[0], what=SECRET),),
     )
     assert GATE.redact_all(record) == record
