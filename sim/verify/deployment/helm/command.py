@@ -11,6 +11,7 @@ from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.manifests.read.updates import helm_events, helm_runs, is_helm_hook
 from sim.support.object_id import ObjectId
+from sim.support.settings.helm_flags import TIMEOUT
 from sim.support.wording import listed
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import NotReadyCause
@@ -23,6 +24,8 @@ from sim.verify.events.start import HelmEnded
 _POLL_S = 0.05
 _IDLE_TIMEOUT_S = 45.0
 """For how long Helm may work, or wait for something other than a pod."""
+_ON_A_STACK = ("--server-side=false", "--take-ownership", "--reset-values")
+"""Given no value at all, Helm would keep those that the user has just removed."""
 
 
 @dataclass(kw_only=True)
@@ -61,16 +64,19 @@ class HelmCommand:
         self._earlier_uids = {
             uid_of(live) for hook in hooks for live in (view.controller(hook), *view.pods(hook)) if live
         }
-        flags = installation.use.flags_for(self.command)
-        if self.updates_a_stack:
-            # Given no value at all, Helm would keep those that the user has just removed.
-            flags += ["--server-side=false", "--take-ownership", "--reset-values"]
-        else:
-            flags.append(f"--server-side={str(installation.use.applies_on_server).lower()}")
-        helm = running_helm(
-            installation, self.command, flags, self.platform.cluster.api.context, keeps_record=self.release.has_own_name
-        )
+        context = self.platform.cluster.api.context
+        helm = running_helm(installation, self.command, self._flags(), context, keeps_record=self.release.has_own_name)
         self._process = resources.enter_context(self._resources).enter_context(helm)
+
+    def _flags(self) -> list[str]:
+        """Notes where they are not the pipeline's."""
+        use, name = self.release.installation.use, self.release.name
+        if TIMEOUT in use.flags:
+            self.platform.note(f"helm ran without the {TIMEOUT} of {name}: times here are not those of your cluster")
+        if not self.updates_a_stack:
+            return use.flags_for(self.command)
+        self.platform.note(f"helm upgrade {name} also got {' '.join(_ON_A_STACK)}, as on any cluster that stays")
+        return replace(use, flags=(*use.flags, *_ON_A_STACK)).flags_for(self.command)
 
     def advance(self) -> None:
         """Answers Helm if it has rendered the chart, and notes when it has ended."""

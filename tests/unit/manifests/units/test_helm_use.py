@@ -111,13 +111,25 @@ def test_hooks_that_never_run_have_no_findings(rule, templates):
         ("", HelmUse(4)),
         ("helm_version = 3", HelmUse(3)),
         ('flags = ["--atomic", "--wait", "--force"]', HelmUse(4, ("--wait", "--force-replace"))),
-        ('flags = ["--install", "--timeout 10m", "--history-max=3"]', HelmUse(4)),
+        ('flags = ["--install", "--timeout 10m", "--history-max=3"]', HelmUse(4, ("--timeout",))),
     ],
 )
 def test_a_release_states_how_helm_is_called(written, use):
     write(chart("web", app("web")) | _release(written))
     (release,) = read_project(Path("sim.toml")).deployments["main"].releases
     assert HelmUse(release.helm_version, release.flags) == use
+
+
+@pytest.mark.parametrize(
+    ("use", "flags"),
+    [
+        (HelmUse(4, ("--force-conflicts", "--timeout")), ["--force-conflicts", "--server-side=true"]),
+        (HelmUse(3, ("--force-conflicts",)), ["--server-side=false"]),
+        (HelmUse(4, ("--force-replace", "--force-conflicts")), ["--force-replace", "--server-side=false"]),
+    ],
+)
+def test_conflicts_are_forced_only_where_the_server_applies(use, flags):
+    assert use.flags_for("upgrade") == flags
 
 
 @pytest.mark.parametrize(
