@@ -95,6 +95,8 @@ class ServiceGap(Event, Timed):
     """Those of the old version that the new one still has."""
     expected: str
     """Why every rollout has that downtime."""
+    has_lost_readiness: bool = False
+    """Meanwhile a pod that was to stay had failed its probes, or had crashed."""
 
 
 @dataclass(frozen=True, kw_only=True)

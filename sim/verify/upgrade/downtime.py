@@ -35,6 +35,7 @@ class Downtime:
                     without_endpoint_s=round(gap.longest_s, 2),
                     ports=tuple(old_port.number for old_port, _ in gap.ports),
                     expected=self._why_expected(gap, needed),
+                    has_lost_readiness=gap.has_lost_readiness,
                     contention=contention,
                 )
             )

@@ -9,7 +9,8 @@ from dataclasses import dataclass, replace
 from http import HTTPStatus
 
 from sim.clock import Clock
-from sim.cluster.resources import name_of
+from sim.cluster.inspection.pod_status import is_ending, is_ready
+from sim.cluster.resources import name_of, uid_of
 from sim.history import History
 from sim.manifests.discover.containers import at
 from sim.manifests.discover.inventory import Inventory
@@ -38,6 +39,8 @@ class Gap:
     ports: Sequence[tuple[ServicePort, ServicePort]]
     since_s: float | None = None
     longest_s: float = 0.0
+    has_lost_readiness: bool = False
+    """During a gap, a pod that had been Ready was not, although nobody had deleted it."""
 
 
 def _kept_ports(old: Service, new: Service) -> list[tuple[ServicePort, ServicePort]]:
@@ -72,9 +75,12 @@ def watching_endpoints(old: Deployed, new: Inventory) -> Iterator[Sequence[Gap]]
     clock = old.recorder.clock
     stop = threading.Event()
     gaps = _gaps_to_watch(old, new)
+    were_ready: set[str] = set()
 
     def update_gaps() -> None:
         for gap in gaps:
+            staying = [pod for workload in gap.old.workloads for pod in view.pods(workload) if not is_ending(pod)]
+            were_ready.update(uid_of(pod) for pod in staying if is_ready(pod))
             if all(
                 view.backends(gap.old, old_port) or view.backends(gap.new, new_port) for old_port, new_port in gap.ports
             ):
@@ -82,6 +88,7 @@ def watching_endpoints(old: Deployed, new: Inventory) -> Iterator[Sequence[Gap]]
             else:
                 gap.since_s = gap.since_s or clock.now_s()
                 gap.longest_s = max(gap.longest_s, clock.now_s() - gap.since_s)
+                gap.has_lost_readiness |= any(uid_of(pod) in were_ready for pod in staying if not is_ready(pod))
 
     def watch() -> None:
         while not stop.wait(_SAMPLE_INTERVAL_S):

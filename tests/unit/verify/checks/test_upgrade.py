@@ -137,6 +137,9 @@ def test_a_program_must_answer_again(detail: Object, outcome: str) -> None:
         ([503, 503, 503, 503], {}, "UNKNOWN"),
         ([200, 503, 503, 503], {"expected": "it needs db"}, "UNKNOWN"),
         ([], {"without_endpoint_s": 3}, "warning"),
+        ([], {"without_endpoint_s": 3, "has_lost_readiness": True}, "warning"),
+        ([], {"without_endpoint_s": 3, "outside_share": 0.9}, "warning"),
+        ([], {"without_endpoint_s": 3, "has_lost_readiness": True, "outside_share": 0.9}, "UNKNOWN"),
         ([], {"without_endpoint_s": 15, "ok": False}, "error"),
     ],
 )

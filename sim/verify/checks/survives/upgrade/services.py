@@ -85,7 +85,7 @@ def judge_downtime(gap: ServiceGap, history: Sequence[Observation], began_s: flo
         )
     if gap.without_endpoint_s >= _NO_ENDPOINT_THRESHOLD_S:
         message = f"It had no endpoint for {lasted(gap.without_endpoint_s * 1000)} while the new version was applied."
-        return _judge_downtime(gap, message, evidence, details)
+        return _judge_unless_busy(gap, message, evidence, details, may_be_late=gap.has_lost_readiness)
     if failing_s < _NO_ANSWER_THRESHOLD_S:
         during = [request for request in sent if request.t_s >= began_s]
         return _judge_no_downtime_seen(gap, during, with_baseline, evidence, details)
@@ -93,9 +93,17 @@ def judge_downtime(gap: ServiceGap, history: Sequence[Observation], began_s: flo
     details["fix"] = "Let old and new pods both work during the rollout, and be Ready only when they do."
     services = (service for service in subjects.inventory.services if str(service.id) == gap.target)
     details["facts"] = Facts(restarted=tuple(str(each.id) for service in services for each in service.workloads))
-    if (shortage := shortage_in(gap)) and any(request.failure == "timeout" for request in failures):
-        details["shortage"] = shortage
-        return DOWNTIME.unknown(gap.target, message, *evidence, shortage, **details | not_checked(NotChecked.MACHINE))
+    has_timed_out = any(request.failure == "timeout" for request in failures)
+    return _judge_unless_busy(gap, message, evidence, details, may_be_late=has_timed_out)
+
+
+def _judge_unless_busy(
+    gap: ServiceGap, message: str, evidence: Sequence[str], details: Details, *, may_be_late: bool
+) -> Result:
+    """A busy machine lets requests and probes time out. It changes no selector, and deletes no pod."""
+    if may_be_late and not gap.expected and (shortage := shortage_in(gap)):
+        details = details | {"shortage": shortage} | not_checked(NotChecked.MACHINE)
+        return DOWNTIME.unknown(gap.target, message, *evidence, shortage, **details)
     return _judge_downtime(gap, message, evidence, details)
 
 
