@@ -323,7 +323,9 @@ def _notes_on_acceptances(
         final_runs, _ = saved.decided(runs, evidence)
         unknown = [result for result in all_results(final_runs) if result.status is Status.UNKNOWN]
         results = [*all_results(runs), *unknown]
-    return notes_on(saved.acceptances, results, today, all_steps=ran_everything, cause_of=cause_of)
+    return notes_on(
+        saved.acceptances, results, today, all_steps=ran_everything, all_drills=has_all_drills, cause_of=cause_of
+    )
 
 
 def _final_heading(

@@ -8,7 +8,7 @@ from datetime import date
 
 from sim.acceptance import NOT_VERIFIED, Acceptance, matches
 from sim.checks.run_rules import RUN_RULES
-from sim.result import Result, unfinished
+from sim.result import Result, Step, unfinished
 from sim.verdict import Status
 from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.rule_names import CLIENT_ERRORS
@@ -62,13 +62,17 @@ def notes_on(
     today: date,
     *,
     all_steps: bool,
+    all_drills: bool = True,
     cause_of: CauseOf = lambda _: (),
 ) -> list[str]:
     """A note for each entry that has expired or accepts nothing.
 
-    Without ``all_steps``, the rule of one that accepts nothing may belong to a step that did not run.
+    Without ``all_steps``, the rule of one that accepts nothing may belong to a step that did not run. Without
+    ``all_drills``, it may take a drill that did not run to find it.
     """
     checked = {result.rule.name for result in results}
+    if not all_drills:
+        checked -= {result.rule.name for result in results if result.rule.step in {Step.SURVIVES, Step.FAST}}
     notes = []
     for entry in entries:
         name = entry.cause or entry.rule

@@ -51,3 +51,10 @@ def test_an_incomplete_entry_is_refused(text):
 def test_an_entry_for_sim_run_gets_no_note() -> None:
     entries = parse_acceptances("- {rule: promise-given-up, reason: One node is enough.}", "file")
     assert notes_on(entries, [], date(2030, 1, 1), all_steps=True) == []
+
+
+@pytest.mark.parametrize(("all_drills", "count"), [(True, 1), (False, 0)])
+def test_an_entry_is_called_unused_only_if_all_drills_have_run(all_drills, count):
+    entries = parse_acceptances("- {rule: writes-lost, reason: a cache}", "file")
+    kept = WRITES_LOST.passed("Deployment shop/db", "kept")
+    assert len(notes_on(entries, [kept], _TODAY, all_steps=False, all_drills=all_drills)) == count
