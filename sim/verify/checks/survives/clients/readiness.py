@@ -139,6 +139,11 @@ def _not_taken_down(exposures: Sequence[_Exposure], subjects: Subjects) -> Resul
             if exposure.tried.cut_off and not exposure.has_restarted and (shortage := shortage_in(end)):
                 return READINESS_CASCADE.unknown(program, message, shortage, **details | undecided_by(end))
             return READINESS_CASCADE.unknown(program, message, **details | not_checked(NotChecked.NO_FAULT))
+    for exposure in exposures:
+        if exposure.tried.needs_it and exposure.has_restarted:
+            names = subjects.names(exposure.faulted)
+            message = f"Its pods restarted without {names}, which hides what its readiness probe would do."
+            return READINESS_CASCADE.unknown(program, message, **details | not_checked(NotChecked.REPORTED_ELSEWHERE))
     evidence = [
         f"without {subjects.names(exposure.faulted)}: "
         + ("none of the paths that sim knows worked" if exposure.tried.needs_it else "its probe was not seen to fail")

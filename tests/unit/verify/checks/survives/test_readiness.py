@@ -48,6 +48,7 @@ def _outage_of_another() -> list[Observation]:
         (outage(_cut_off(is_named=True), request(1.5, status=500)), "UNKNOWN"),
         (outage(seen(ops.READINESS, WEB, at_s=25)), "PASS"),
         (outage(seen(ops.READINESS, WEB, at_s=25, needs_it=True)), "PASS"),
+        (outage(seen(ops.READINESS, WEB, at_s=25, needs_it=True), pod("restarted", 9)), "UNKNOWN"),
         (outage(), ""),
         ([], ""),
     ],
