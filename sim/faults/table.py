@@ -173,6 +173,7 @@ DRILL_FAULTS: Mapping[str, FaultKind] = {
     "failover": FaultKind("silence its clients' open connections", _needs_manifests),
     "read-only": FaultKind("make a supplied server's open connections read-only", _needs_manifests, stays=False),
     "cut": FaultKind("reset an application's lasting connections", _needs_manifests, stays=False),
+    "silence": FaultKind("silence an application's lasting connections", _needs_manifests),
     "delete": FaultKind("delete one of its pods", _needs_manifests, stays=False),
     "rollout": FaultKind("replace its pods by its update strategy", _needs_manifests, stays=False),
     "full-stop": FaultKind("stop all pods of a StatefulSet at once", _needs_manifests, stays=False),

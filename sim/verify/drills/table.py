@@ -22,6 +22,7 @@ from sim.verify.drills.faults import (
     power_loss,
     read_only,
     rollout,
+    silence,
     upgrade,
 )
 
@@ -36,6 +37,7 @@ DRILLS = (
     failover.DRILL,
     read_only.DRILL,
     cut.DRILL,
+    silence.DRILL,
     partition.DRILL,
     full_stop.DRILL,
     cold_start.DRILL,

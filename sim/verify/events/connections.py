@@ -72,7 +72,7 @@ class ContentsRead(Event):
 
 @dataclass(frozen=True, kw_only=True)
 class ConnectionCut(Event):
-    """A program's connections to one peer, which kept receiving data until sim cut them.
+    """A program's connections to one peer, which kept receiving data until sim cut or silenced them.
 
     OK if they returned; FAILED if they did only after a restart; UNSURE if not even then.
     """
@@ -81,6 +81,7 @@ class ConnectionCut(Event):
 
     peer: str
     waited_s: float
+    is_silent: bool = False
     message: str = ""
     """The work that stopped, and that the restart brought back."""
     log: str = ""

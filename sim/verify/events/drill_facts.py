@@ -34,6 +34,8 @@ class DrillFacts:
     """The advice for a program that does not work again after it, in place of the general one."""
     cuts_connections: bool = False
     """Its targets are the clients, and nothing happens to their peers."""
+    silences_connections: bool = False
+    """With ``cuts_connections``: the clients hear nothing of that."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from sim.support.settings import load_settings
 from sim.verify.checks.load import growth
 from sim.verify.cluster import wait_timer
 from sim.verify.drills import loads
-from sim.verify.drills.faults import cold_start, cut, early_jobs, hang, holding, memory, power_loss
+from sim.verify.drills.faults import cold_start, early_jobs, hang, holding, memory, power_loss, severing
 from sim.verify.events.application_load import Holding
 from sim.verify.observers import last_look, polling, reconnection, rejected_logins
 from sim.verify.observers.http import http_load, http_requests, route_checks
@@ -65,7 +65,7 @@ _DRILL_METHOD = (
     f"follows {loads._FULL_BASELINE_ANSWERS} good answers",
     f"later ones only {loads._SHORT_BASELINE_ANSWERS}",
     f"less often than every {polling.MAX_POLL_INTERVAL_S:g} s",
-    f"receives nothing for {cut._LISTENING_DURATION_S:g} s",
+    f"receives nothing for {severing._LISTENING_DURATION_S:g} s",
     f"`partition` lasts {failover._DEFAULT_FAILOVER_TIMEOUT_S:g} s",
 )
 _DRILL_EVIDENCE = (

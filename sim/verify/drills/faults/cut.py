@@ -2,147 +2,36 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Collection, Iterable
-from dataclasses import dataclass
+from collections.abc import Collection
 from functools import partial
 
-from sim.cluster.resources import uid_of
-from sim.history import Outcome
 from sim.manifests.discover.model import Workload
-from sim.support.object_id import ObjectId
-from sim.support.waiting import poll
-from sim.support.wording import counted, listed
-from sim.verify.drills.drill import Attempt, Drill, Hit, Hits, all_pods
+from sim.verify.drills.drill import Attempt, Drill, Hit, all_pods
+from sim.verify.drills.faults.severing import by_pod, described, sever
 from sim.verify.drills.faults.silent_connections import close_at_client
-from sim.verify.events.connections import ConnectionCut
 from sim.verify.events.drill_facts import DrillFacts
-from sim.verify.observers.lasting_connections import MIN_AGE_S, LastingConnections, Outgoing
-from sim.verify.observers.reconnection import may_restart, reconnect_timeout_s, replace_pods
+from sim.verify.observers.lasting_connections import LastingConnections, Outgoing
 from sim.verify.observers.sockets import address_and_port
 
-_NAME = "cut"
-_LISTENING_DURATION_S = 20.0
-"""A connection that receives nothing in this time counts as idle."""
-_MIN_RECEPTIONS = 2
-_AFTER_RESTART_TIMEOUT_S = 30.0
-_POLL_S = 0.5
 
-_Link = tuple[ObjectId, str]
-"""An application and its peer."""
-
-
-def _cut(attempt: Attempt) -> Hits:
-    kernel = LastingConnections(attempt.platform)
-    connections = kernel.of(attempt.workloads)
-    receiving = _receiving(attempt, kernel, connections) if attempt.watch else set()
-    hits = {client.id: _reset(attempt, kernel, client) for client in attempt.workloads}
-    awaited = _pods_by_link(connection for connection in receiving if not hits[connection.program].refusal)
-    if awaited and attempt.watch:
-        _Return(attempt, kernel, attempt.watch.why_work_stopped).record(awaited)
-    return hits
-
-
-def _receiving(attempt: Attempt, kernel: LastingConnections, connections: set[Outgoing]) -> set[Outgoing]:
-    """Returns those that keep receiving data. An idle pool rightly waits for its next request."""
-    received_bytes = {connection: connection.received_bytes for connection in connections}
-    receptions: Counter[Outgoing] = Counter()
-    receiving: set[Outgoing] = set()
-
-    def is_decided() -> bool:
-        still_open = [connection for connection in kernel.look(attempt.workloads) if connection in connections]
-        for connection in still_open:
-            receptions[connection] += connection.received_bytes > received_bytes[connection]
-            received_bytes[connection] = connection.received_bytes
-            if connection.is_pushed_to or receptions[connection] >= _MIN_RECEPTIONS:
-                receiving.add(connection)
-        receiving.intersection_update(still_open)
-        return _pods_by_link(receiving) == _pods_by_link(still_open)
-
-    attempt.platform.say(f"{_NAME}: watching which connections receive data")
-    poll(is_decided, attempt.recorder.clock, deadline_s=_LISTENING_DURATION_S, poll_s=MIN_AGE_S)
-    return receiving
-
-
-def _reset(attempt: Attempt, kernel: LastingConnections, client: Workload) -> Hit:
+def _reset(attempt: Attempt, client: Workload, connections: Collection[Outgoing]) -> Hit:
     began_s = attempt.recorder.clock.now_s()
-    connections = kernel.look([client])
-    if not connections:
-        return Hit.refused(began_s, "it no longer kept a connection open", left_out=True)
-    for uid, pod in {uid_of(connection.pod): connection.pod for connection in connections}.items():
-        own = (connection for connection in connections if uid_of(connection.pod) == uid)
-        close_at_client(attempt.platform, pod, [address_and_port(connection.local)[1] for connection in own])
-    if connections & kernel.look([client]):
+    for own in by_pod(connections):
+        close_at_client(attempt.platform, own[0].pod, [address_and_port(connection.local)[1] for connection in own])
+    if LastingConnections(attempt.platform).look([client]).intersection(connections):
         return Hit.refused(began_s, "this kernel cannot close a connection from outside", left_out=True)
-    peers = listed({connection.peer for connection in connections})
-    return Hit(began_s, f"sim reset {counted(len(connections), 'connection')} to {peers}", is_over=lambda: True)
-
-
-def _pods_by_link(connections: Iterable[Outgoing]) -> Counter[_Link]:
-    """Counts pods, and not which: after a new election, another one has the leader's connection."""
-    of_pods = {(connection.program, connection.peer, uid_of(connection.pod)) for connection in connections}
-    return Counter((client, peer) for client, peer, _ in of_pods)
-
-
-@dataclass(frozen=True, slots=True)
-class _Return:
-    """Waits for the connections, and restarts the applications whose connections stay away."""
-
-    attempt: Attempt
-    kernel: LastingConnections
-    why_work_stopped: Callable[[Workload], str]
-
-    def record(self, awaited: Counter[_Link]) -> None:
-        platform, recorder = self.attempt.platform, self.attempt.recorder
-        began_s = recorder.clock.now_s()
-        missing = self._wait(awaited, max(map(reconnect_timeout_s, self._clients_of(awaited))))
-        event = partial(ConnectionCut, waited_s=round(recorder.clock.now_s() - began_s, 1))
-        for client_id, peer in sorted(awaited.keys() - missing.keys()):
-            recorder.record(event(target=str(client_id), outcome=Outcome.OK, peer=peer))
-
-        stuck = self._clients_of(missing)
-        stopped_work = {client.id: self.why_work_stopped(client) for client in stuck}
-        logs = {client.id: platform.log_with_error(client) for client in stuck}
-        restartable = [client for client in stuck if may_restart(platform, client)]
-        replace_pods(platform, restartable, [pod for client in restartable for pod in platform.view.pods(client)])
-        still_missing = self._wait(missing, _AFTER_RESTART_TIMEOUT_S)
-        cured = {client.id for client in restartable if stopped_work[client.id] and self._works_again(client)}
-        for client_id, peer in sorted(missing):
-            outcome = Outcome.INDETERMINATE if (client_id, peer) in still_missing else Outcome.FAILED
-            work = stopped_work[client_id] if client_id in cured else ""
-            recorder.record(event(target=str(client_id), outcome=outcome, peer=peer, message=work, log=logs[client_id]))
-
-    def _works_again(self, client: Workload) -> bool:
-        clock = self.attempt.recorder.clock
-        return poll(lambda: not self.why_work_stopped(client), clock, deadline_s=_AFTER_RESTART_TIMEOUT_S, poll_s=1.0)
-
-    def _clients_of(self, links: Collection[_Link]) -> list[Workload]:
-        ids = {client_id for client_id, _ in links}
-        return [client for client in self.attempt.workloads if client.id in ids]
-
-    def _wait(self, awaited: Counter[_Link], timeout_s: float) -> Counter[_Link]:
-        """Returns those that have not come back."""
-        platform, clock = self.attempt.platform, self.attempt.recorder.clock
-        began_s = clock.now_s()
-        while awaited and clock.now_s() - began_s - platform.lost_s(began_s) < timeout_s:
-            platform.cluster.raise_if_stopped()
-            clients = self._clients_of(awaited)
-            platform.say(f"{_NAME}: waiting until {listed(client.name for client in clients)} reconnects")
-            clock.sleep_s(_POLL_S)
-            lacking = awaited - _pods_by_link(self.kernel.of(clients))
-            awaited = Counter({link: awaited[link] for link in lacking})
-        return awaited
+    return Hit(began_s, f"sim reset {described(connections)}", is_over=lambda: True)
 
 
 DRILL = Drill(
-    name=_NAME,
-    option=_NAME,
+    name="cut",
+    option="cut",
     usual_turn_s=10,
     facts=DrillFacts("its connections were cut", replaces_pod=False, stops_all_pods=True, cuts_connections=True),
     does="Resets its lasting connections to other applications, the API server, and servers that sim has no client for",
     suits=lambda survey, workload: workload.id in survey.with_lasting_connections,
     select_targets=all_pods,
-    inject=_cut,
+    inject=partial(sever, fault=_reset, is_silent=False),
     restarts_targets=False,
     tests_clients=True,
     writes_per_s=0.0,

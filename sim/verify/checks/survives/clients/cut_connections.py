@@ -1,4 +1,4 @@
-"""Step 5: whether a connection that kept receiving data returns after it was cut."""
+"""Step 5: whether a connection that kept receiving data returns after it was cut or went silent."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from sim.not_checked import NotChecked
 from sim.result import Details, Origin, Result, Severity
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.subjects import Subjects, last_error_line
-from sim.verify.checks.survives.clients.reconnects import NO_RECONNECT
+from sim.verify.checks.survives.clients.reconnects import NO_RECONNECT, SET_A_READ_TIMEOUT
 from sim.verify.events.connections import ConnectionCut
 
 _OPEN_AGAIN = "Open the watch, stream or subscription again whenever it ends, or exit so that the kubelet restarts it."
@@ -19,23 +19,29 @@ _OPEN_AGAIN = "Open the watch, stream or subscription again whenever it ends, or
 
 def judge_cuts(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
     subjects = Subjects(inventory)
-    return (_judge_cut(cut, subjects) for cut in ConnectionCut.all_in(observations))
+    cuts = ConnectionCut.all_in(observations)
+    not_even_after_a_reset = {(cut.target, cut.peer) for cut in cuts if not cut.is_ok and not cut.is_silent}
+    for cut in cuts:
+        if not (cut.is_silent and (cut.target, cut.peer) in not_even_after_a_reset):
+            yield _judge_cut(cut, subjects)
 
 
 def _judge_cut(cut: ConnectionCut, subjects: Subjects) -> Result:
     peer = subjects.name(cut.peer)
+    fate = "went silent" if cut.is_silent else "was cut"
     details: Details = {
-        "aspect": f"connection to {peer}",
+        "aspect": f"silent connection to {peer}" if cut.is_silent else f"connection to {peer}",
         "place": subjects.place(cut.target),
         "origin": Origin.IMAGES,
         "facts": Facts(drills=(cut.part,)),
     }
     if cut.is_ok:
-        return NO_RECONNECT.passed(cut.target, f"Its connection to {peer} returned after it was cut.", **details)
-    what = f"Its connection to {peer} kept receiving data, and had not returned {cut.waited_s:.0f} s after it was cut."
+        return NO_RECONNECT.passed(cut.target, f"Its connection to {peer} returned after it {fate}.", **details)
+    what = f"Its connection to {peer} kept receiving data, and had not returned {cut.waited_s:.0f} s after it {fate}."
     if cut.outcome is Outcome.INDETERMINATE and not cut.message:
         why = "no restart brought it back either, so it may not be needed"
         return NO_RECONNECT.unknown(cut.target, what, why, **details | not_checked(NotChecked.NO_BASELINE))
     effect = f"{cut.message} until sim restarted its pods" if cut.message else "it returned when sim restarted its pods"
-    details |= {"fix": _OPEN_AGAIN, "severity": Severity.ERROR if cut.message else Severity.WARNING}
+    details["fix"] = SET_A_READ_TIMEOUT if cut.is_silent else _OPEN_AGAIN
+    details["severity"] = Severity.ERROR if cut.message else Severity.WARNING
     return NO_RECONNECT.failed(cut.target, what, effect, *last_error_line(cut.log), **details)

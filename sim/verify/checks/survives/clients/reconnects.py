@@ -36,7 +36,7 @@ NO_RECONNECT = Rule(
     promise="Applications recover when their servers are back",
     finds="A pod still fails 60 s after a drill on its server has ended, or a worker has not gone back to consuming "
     "or polling that server. sim then restarts the pod, except with `--context`; if that does not help, it is a "
-    "warning. So is a connection that kept receiving data, and after the drill `cut` returns only with a restart, "
+    "warning. So is a connection that kept receiving data, and after `cut` or `silence` returns only with a restart, "
     "unless a request or a journey stops with it.",
     reason="A database restart of a few seconds becomes an outage that lasts until somebody restarts the "
     "application by hand.",
@@ -57,6 +57,10 @@ _EFFECT_OF_A_RESTART = {
 }
 _LONGEST_BACK_OFF_S = 45.0
 """Of a client that does reconnect, on a quiet machine."""
+SET_A_READ_TIMEOUT = (
+    "Nothing tells a client that its peer is gone. Give that connection a read timeout or heartbeats below 60 s, and "
+    "open it again after them."
+)
 
 
 def judge_reconnects(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
@@ -128,7 +132,8 @@ def _got_stuck(
     }
     still_failed = f"still failed {stuck.after_s:.0f} s after"
     if turn.facts.cuts_connections:
-        message = f"It worked before the connections of {names} were cut, and {still_failed} that."
+        fate = "went silent" if turn.facts.silences_connections else "were cut"
+        message = f"It worked before the connections of {names} {fate}, and {still_failed} that."
     elif others and _was_started_anew(program, turn):
         message = f"It started before {names} ({turn.drill}), and {still_failed} that was up."
         details["fix"] = _RETRY_AT_STARTUP
