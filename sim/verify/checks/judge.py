@@ -22,6 +22,7 @@ from sim.verify.checks.left_out import left_out
 from sim.verify.checks.load.drills_at_rate import judge_drills_at_rate
 from sim.verify.checks.load.growth import judge_growth
 from sim.verify.checks.load.overload import judge_overload
+from sim.verify.checks.load.together import judge_together
 from sim.verify.checks.operated import with_operators_advice
 from sim.verify.checks.outcome import counted_status, is_measurement
 from sim.verify.checks.starts.judge import judge_starts
@@ -263,6 +264,7 @@ def _judge_load(evidence: VerifyEvidence) -> Iterator[Result]:
     if only(observations, ops.HTTP_LOAD) or not rates_were_left_out:
         yield from judge_fast(observations, evidence.inventory)
     yield from judge_overload(observations, evidence.inventory)
+    yield from judge_together(observations, evidence.inventory)
     yield from judge_drills_at_rate(observations, evidence.inventory)
     yield from judge_growth(observations, evidence.inventory)
 

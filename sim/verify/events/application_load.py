@@ -61,6 +61,8 @@ class AfterLoad(Event, Timed):
     log: str = ""
     restarts: tuple[ContainerRestart, ...] = ()
     writes: WriteCount | None = None
+    has_hung: bool = False
+    """Before it worked again, its pods were not Ready or requests timed out, and it rejected none."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -81,6 +83,18 @@ class Climb(Event):
     """It got no load because it had stopped working, and no drill explains that."""
     was_turned_away: bool = False
     """It got no load because of a rate limit or an ended login."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Together(Climb):
+    """One stage of a flow, while the ``others`` on its way had theirs. Its ``flow`` is a name of its own."""
+
+    op = ops.TOGETHER
+
+    others: tuple[str, ...]
+    """Each with its rate."""
+    recovery_s: float = 0.0
+    """From the planned end of the load until it worked again."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -171,4 +185,6 @@ class Growth(Event):
     writes: int = 0
     message: str = ""
     """A batch, in words."""
+    habits: tuple[str, ...] = ()
+    """What its clients have done in turn, such as "sends slowly"; none if all requests were plain."""
     gauges: tuple[Gauge, ...]

@@ -1,4 +1,4 @@
-"""Step 6, for the applications: equal batches of all flows, each flow alone at a rising rate, and drills under it."""
+"""Step 6, for the applications: equal batches of all flows, each alone at a rising rate, all together, and drills."""
 
 from __future__ import annotations
 
@@ -42,6 +42,8 @@ from sim.verify.report.time_spent import RunPhase
 from sim.verify.steps.account import working_journeys, working_routes
 from sim.verify.steps.drills_at_rate import DrillsAtRate
 from sim.verify.steps.interim import judged_so_far
+from sim.verify.steps.together import AllTogether
+from sim.verify.steps.unruly_clients import UnrulyClients
 
 _MAX_FLOWS = 16
 _MAX_CLIMBS = 4
@@ -187,6 +189,7 @@ def _send(context: Verification, recorder: Recorder, balancer: Balancer, flows: 
     batches = Batches(platform, balancer, Gauges(platform, containers, flows))
     if platform.cluster.capabilities.controls_nodes:
         flows = _send_batches(context, recorder, batches, containers, flows)
+        flows = UnrulyClients(platform, recorder, balancer, containers).send_to(flows)
     runner = StageRunner(platform, balancer, containers, random.Random(context.options.seed))  # noqa: S311
     chosen = _chosen(context, flows, _MAX_CLIMBS, "the highest rate was not measured for")
     # The reads come first, since a list gets slower with every write.
@@ -196,6 +199,8 @@ def _send(context: Verification, recorder: Recorder, balancer: Balancer, flows: 
         pace_per_s = batches.pace_alone_per_s(flow)
         first_per_s = _FIRST_SHARE * pace_per_s if pace_per_s else _FIRST_RATE_PER_S
         Climber(platform, runner, flow).run(recorder, first_per_s)
+    if platform.cluster.capabilities.controls_nodes and not context.options.stack:  # their sum is no rate of the user's
+        AllTogether(recorder, runner).run(chosen)
     DrillsAtRate(context, recorder, runner).run(chosen)
 
 

@@ -55,6 +55,8 @@ class Handler(BaseHTTPRequestHandler):
                     time.sleep(0.5)
         elif self.path.startswith("/notes/"):
             self.answer(200 if self.path in STORED else 404)
+        elif "awaits-upgrade" in DOES and self.headers["Upgrade"]:
+            threading.Event().wait()
         elif self.path == "/healthz":
             self.answer(200)
         elif DOES & {"hangs-up", "limits"} and next(PAGES) % 300 == 0:
@@ -92,6 +94,7 @@ def follow():
     while "resumes" in DOES or not has_connected:
         with suppress(OSError), socket.create_connection((os.environ["FEED_HOST"], 8080)) as feed:
             has_connected = True
+            feed.settimeout(3 if "times-out" in DOES else None)
             feed.sendall(b"" if "idles" in DOES else b"GET /feed HTTP/1.0\r\n\r\n")
             while feed.recv(100):
                 HEARD["at_s"] = time.monotonic()

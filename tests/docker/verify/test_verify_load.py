@@ -35,15 +35,17 @@ def _verify(folder, applications, code, *options):
 @pytest.mark.alone
 def test_leaks_are_found_and_a_bounded_cache_is_none(tmp_path):
     (tmp_path / "sim.toml").write_text("load = {max_rate_per_s = 200}")
-    names = ("leaks", "leaks-files", "litters", "caches")
+    names = ("leaks", "leaks-files", "litters", "awaits-upgrade", "caches")
     applications = [web(name, name, _LIMITED) for name in names]
     for deployment, _ in applications:  # each rollout under load would wait half a minute for SIGKILL
         deployment["spec"]["strategy"] = {"type": "Recreate"}
     results, failures = _verify(tmp_path, applications, 0, "--only=6")
     keep_run("growth", tmp_path / "reports/verify/latest")
 
-    assert failures == {("resource-grows", name): "warning" for name in names[:3]}
-    assert [results["resource-grows", name]["aspect"] for name in names] == ["memory", "open files", "volume /tmp", ""]
+    assert failures == {("resource-grows", name): "warning" for name in names[:4]}
+    aspects = [results["resource-grows", name]["aspect"] for name in names]
+    assert aspects == ["memory", "open files", "volume /tmp", "connections", ""]
+    assert "asks for a WebSocket. " in results["resource-grows", "awaits-upgrade"]["message"]
     assert results["resource-grows", "leaks"]["numbers"]["per_request"] == pytest.approx(8192, rel=0.1)
     assert results["resource-grows", "caches"]["status"] == "PASS"
 
@@ -86,6 +88,17 @@ def test_a_stream_that_stays_away_is_an_error_only_if_work_stops(tmp_path):
 
     assert failures == {("does-not-reconnect", "stops"): "error", ("does-not-reconnect", "goes-deaf"): "warning"}
     assert results["does-not-reconnect", "resumes"]["status"] == "PASS"
+
+
+@pytest.mark.recorded
+def test_a_stream_that_goes_silent_needs_a_timeout(tmp_path):
+    followers = {"waits": "needs-feed resumes", "times-out": "needs-feed resumes times-out", "idles": "idles"}
+    applications = [web(name, does, READY, uses={"FEED_HOST": "feed"}) for name, does in followers.items()]
+    results, failures = _verify(tmp_path, [web("feed", "", READY), *applications], 1, "--only=5", "--drills=silence")
+    keep_run("silence", tmp_path / "reports/verify/latest")
+
+    assert failures == {("does-not-reconnect", "waits"): "error"}
+    assert results["does-not-reconnect", "times-out"]["status"] == "PASS"
 
 
 _STACK = "planted-test"

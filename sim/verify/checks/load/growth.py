@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
@@ -23,10 +23,12 @@ GROWS = Rule(
     "An application holds more with every request",
     promise="Applications give back what a request takes",
     finds="A container's memory, heap, open files, connections or volume grows steadily up to the last of step 6's "
-    "batches, by more than the written data or a lazy garbage collector explains.",
+    "batches, by more than the written data or a lazy garbage collector explains. Some batches are of clients that "
+    "give up, send slowly or ask for a WebSocket.",
     reason="It passes every short test, and fails after hours or days, on all pods at about the same time.",
     fix="Release it after each request, or bound the cache. To reach a high bound, set load.soak_s in sim.toml.",
 )
+_RELEASE_ON_EVERY_PATH = "Release what a request has taken when its client goes away, and when an upgrade is refused."
 MIN_BATCHES = 6
 _WINDOWS = 4
 _STEADY_SHARE = 0.5
@@ -104,10 +106,18 @@ def trends_of(growth: Growth) -> list[Trend]:
     return [Trend(growth, gauge) for gauge in growth.gauges]
 
 
+def leaking_workloads(growths: Iterable[Growth]) -> set[str]:
+    return {growth.target for growth in growths if any(trend.is_a_leak for trend in trends_of(growth))}
+
+
 def judge_growth(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
     subjects = Subjects(inventory)
-    for growth in Growth.all_in(observations):
-        yield from _judge_workload(growth, {"place": subjects.place(growth.target), "origin": Origin.IMAGES})
+    growths = Growth.all_in(observations)
+    with_habits = {growth.target: growth for growth in growths if growth.habits and leaking_workloads([growth])}
+    for growth in growths:
+        if not growth.habits:
+            details: Details = {"place": subjects.place(growth.target), "origin": Origin.IMAGES}
+            yield from _judge_workload(with_habits.get(growth.target, growth), details)
 
 
 def _judge_workload(growth: Growth, details: Details) -> Iterator[Result]:
@@ -149,9 +159,13 @@ def _leak(trend: Trend, details: Details) -> Result:
         left = numbers["requests_to_limit"] = float(f"{max(0, gauge.limit - gauge.readings[0]) / per_request:.2g}")
         outlook = f"A pod meets the limit of {_amount(gauge.limit, gauge)} after about {left:,.0f} requests."
     first, last = (_amount(gauge.readings[index], gauge) for index in (0, -1))
+    habits = trend.growth.habits
+    each = f"client that {' or '.join(habits)}" if habits else "request"
+    if habits:
+        details = details | {"fix": _RELEASE_ON_EVERY_PATH}
     return GROWS.failed(
         trend.growth.target,
-        f"Its {what} grew by {_amount(per_request, gauge)} with each request. {outlook}",
+        f"Its {what} grew by {_amount(per_request, gauge)} with each {each}. {outlook}",
         f"container {gauge.container}: from {first} to {last} in {len(gauge.readings) - 1} batches",
         trend.growth.message,
         **details | {"aspect": what, "numbers": numbers},

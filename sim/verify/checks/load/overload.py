@@ -34,6 +34,7 @@ NOT_SURVIVED = Rule(
     "An application does not survive a burst of requests",
     promise="Applications survive more load than they carry",
     finds="After step 6's load, an acknowledged write is lost or stuck, or the application still fails 60 s later. "
+    "After all flows at once, it may not hang for longer than their requests would take in turn. "
     "Slow answers and refusals under the load are fine; a failure with one request at a time is a warning.",
     reason="A peak of a few seconds loses work, or becomes an outage that lasts until somebody restarts the pods.",
     fix="Release connections and locks on every path, also after an error, and refuse what it cannot take.",
@@ -51,6 +52,12 @@ RESTARTS = Rule(
 )
 BATCHES = "batches"
 """In place of a flow's name: all flows, with one request of each at a time."""
+UNRULY_CLIENTS = "unruly clients"
+"""The same, after clients that give up, send slowly or ask for a WebSocket."""
+_WHEN_IN_BATCHES = {
+    BATCHES: "under one request at a time",
+    UNRULY_CLIENTS: "when clients gave up half-way, sent slowly or asked for a WebSocket",
+}
 _LONGEST_RECOVERY_S = 45.0
 _KEEP_WRITES = "Acknowledge a write only once it is stored. When a queue or a pool is full, answer 503."
 _HOW_IT_ENDED = {OOM_KILLED: "was OOMKilled", "livenessProbe": "was restarted by its liveness probe"}
@@ -64,8 +71,9 @@ def judge_overload(observations: Sequence[Observation], inventory: Inventory) ->
     subjects = Subjects(inventory)
     ends = {after.flow: after for after in AfterLoad.all_in(observations)}
     climbs = Climb.all_in(observations)
-    for restart in ends[BATCHES].restarts if BATCHES in ends else ():
-        yield _restarted(restart, "under one request at a time", BATCHES, subjects)
+    for batches, when in _WHEN_IN_BATCHES.items():
+        for restart in ends[batches].restarts if batches in ends else ():
+            yield _restarted(restart, when, batches, subjects)
     for errors in BatchErrors.all_in(observations):
         yield NOT_SURVIVED.failed(
             errors.target,
@@ -77,7 +85,7 @@ def judge_overload(observations: Sequence[Observation], inventory: Inventory) ->
             severity=Severity.WARNING,
         )
     for climb in climbs:
-        flow = _Flow(climb, ends.get(climb.flow), subjects)
+        flow = LoadedFlow(climb, ends.get(climb.flow), subjects)
         yield flow.judge_survival()
         yield from flow.judge_restarts()
         if climb.objective:
@@ -110,7 +118,7 @@ def _restarted(restart: ContainerRestart, when: str, aspect: str, subjects: Subj
 
 
 @dataclass(frozen=True, slots=True)
-class _Flow:
+class LoadedFlow:
     climb: Climb
     after: AfterLoad | None
     subjects: Subjects
@@ -124,7 +132,7 @@ class _Flow:
         return bottleneck_of(self.climb, self._restarts)
 
     @property
-    def _details(self) -> Details:
+    def details(self) -> Details:
         climb = self.climb
         details: Details = {"aspect": climb.flow, "place": self.subjects.place(climb.target), "origin": Origin.IMAGES}
         if held := highest_held(climb.stages):
@@ -132,17 +140,17 @@ class _Flow:
         return details | {"facts": Facts(values=(self._bottleneck.limit.value,))} if climb.stages else details
 
     def judge_survival(self) -> Result:
-        climb, after, details = self.climb, self.after, self._details
+        climb, after, details = self.climb, self.after, self.details
         if not climb.is_ok:
             return self._without_load()
         if after is None or (after.is_ok and not climb.stages):
             return NOT_SURVIVED.unknown(climb.target, f"The load of {climb.message} was not finished.", **details)
         capacity = capacity_text(climb, self._bottleneck) if climb.stages else "It got one request at a time."
         if not after.is_ok:
-            return self._not_recovered(after, capacity)
+            return self.not_recovered(after, capacity)
         too_high = overloads(climb.stages)
         evidence = [line for stage in too_high[-1:] for line in (stage_text(stage), stage.message, stage.log) if line]
-        if after.writes and (missing := self._missing_writes(after.writes, capacity)):
+        if after.writes and (missing := self.missing_writes(after.writes, capacity)):
             return missing
         if after.writes:
             evidence.append(f"all {after.writes.examined} acknowledged writes that were counted have arrived")
@@ -160,7 +168,7 @@ class _Flow:
         return {"not_checked": reasons.get(limit, NotChecked.NO_OBJECTIVE)}
 
     def _without_load(self) -> Result:
-        climb, details = self.climb, self._details
+        climb, details = self.climb, self.details
         if climb.is_unexplained:
             message = f"It worked at first, and failed before any load: {climb.message}."
             return NOT_SURVIVED.unknown(climb.target, message, **details)
@@ -169,8 +177,8 @@ class _Flow:
             climb.target, f"No load was sent: {climb.message}.", **details | not_checked(reason)
         )
 
-    def _not_recovered(self, after: AfterLoad, capacity: str) -> Result:
-        details = self._details | {"place": self.subjects.place(after.target)}
+    def not_recovered(self, after: AfterLoad, capacity: str) -> Result:
+        details = self.details | {"place": self.subjects.place(after.target)}
         message = f"It still failed {after.waited_s:.0f} s after the load had ended: {after.message}."
         evidence = [capacity, *last_error_line(after.log)]
         if after.may_be_broken:
@@ -182,8 +190,8 @@ class _Flow:
             return NOT_SURVIVED.unknown(after.target, message, *evidence, shortage, **details | undecided_by(after))
         return NOT_SURVIVED.failed(after.target, message, *evidence, **details)
 
-    def _missing_writes(self, writes: WriteCount, capacity: str) -> Result | None:
-        climb, details = self.climb, self._details
+    def missing_writes(self, writes: WriteCount, capacity: str) -> Result | None:
+        climb, details = self.climb, self.details
         why_unknown = writes.message or ("" if writes.examined else "none was acknowledged")
         if writes.vanished and not self._restarts:
             why_unknown = "older writes are gone as well, so it may keep only the latest"
@@ -234,7 +242,7 @@ class _Flow:
         return by_rate[-1]
 
     def judge_objective(self, objective: Objective) -> Result:
-        climb, details = self.climb, self._details
+        climb, details = self.climb, self.details
         details["facts"] = replace(details.get("facts", NO_FACTS), measured=(climb.flow,))
         stage = next((stage for stage in reversed(climb.stages) if stage.is_for_objective), None)
         if stage is None:

@@ -12,7 +12,7 @@ from sim.support.waiting import poll
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.events.application_load import AfterLoad, ContainerRestart
 from sim.verify.events.symptoms import OOM_KILLED, SymptomKind
-from sim.verify.observers.load.flows import Flow, RejectedError, TurnedAwayError, first_failure
+from sim.verify.observers.load.flows import REQUEST_TIMEOUT_S, Flow, RejectedError, TurnedAwayError, first_failure
 from sim.verify.observers.reconnection import reconnect_timeout_s
 
 _REPORT_TIMEOUT_S = 15.0
@@ -28,8 +28,12 @@ def await_recovery(platform: Deployed, flow: Flow, timeout_s: float | None = Non
     lasting = [each for each in platform.workloads if each.id in flow.reach and not each.runs_to_completion]
     timeout_s = timeout_s or reconnect_timeout_s(flow.entry)
     failure = None
+    was_silent, has_rejected = not all(map(platform.view.is_complete, lasting)), False
     while not (causes := platform.wait_for(lasting, platform.view.is_complete, "after the load", goal="to recover")):
-        failure = first_failure(flow)
+        asked_s = clock.now_s()
+        if failure := first_failure(flow):
+            has_timed_out = clock.now_s() - asked_s >= REQUEST_TIMEOUT_S
+            was_silent, has_rejected = was_silent or has_timed_out, has_rejected or not has_timed_out
         is_turned_away = isinstance(failure, TurnedAwayError)
         allowed_s = _TURNED_AWAY_TIMEOUT_S if is_turned_away else timeout_s
         if failure is None or clock.now_s() - began_s > allowed_s * platform.patience():
@@ -50,8 +54,8 @@ def await_recovery(platform: Deployed, flow: Flow, timeout_s: float | None = Non
             may_be_broken=isinstance(failure, RejectedError),
             log=platform.log_with_error(flow.entry),
         )
-    waited_s = round(clock.now_s() - began_s, 3)
-    return replace(after, waited_s=waited_s, contention=platform.contention(began_s), lost_s=platform.lost_s(began_s))
+    after = replace(after, waited_s=round(clock.now_s() - began_s, 3), has_hung=was_silent and not has_rejected)
+    return replace(after, contention=platform.contention(began_s), lost_s=platform.lost_s(began_s))
 
 
 def restarts_since(

@@ -38,6 +38,8 @@ class Batches:
     platform: Deployed
     balancer: Balancer
     gauges: Gauges
+    max_duration_s: float = _MAX_DURATION_S
+    """Of the measurement of growth, unless that is a soak test."""
     _pace_per_s: dict[Flow, float] = field(default_factory=dict)
     _sizes: dict[Flow, int] = field(default_factory=dict)
     _errors: dict[Flow, Counter[str]] = field(default_factory=lambda: defaultdict(Counter))
@@ -111,7 +113,7 @@ class Batches:
         if soak_s:
             return elapsed_s >= soak_s
         sent = (batches * size / (_MAX_WRITES if flow.arrivals else _MAX_READS) for flow, size in self._sizes.items())
-        spent_share = max(elapsed_s / _MAX_DURATION_S, *sent)
+        spent_share = max(elapsed_s / self.max_duration_s, *sent)
         if spent_share >= 1:
             return True
         if batches % MIN_BATCHES or elapsed_s < _MIN_DURATION_S:

@@ -133,7 +133,8 @@ class PathFlow(Flow):
         self._https_hosts = https_hosts(platform.inventory)
         self._cookies: dict[str, str] = {}
 
-    def send(self, number: int) -> str:
+    def request(self, number: int) -> HttpRequest:
+        """Raises RigError."""
         route = self._routes[number % len(self._routes)]
         if (pod := self._balancer.choose_pod(route.service, route.port)) is None:
             raise RigError(f"{self.service.id} has no Ready pod")
@@ -142,8 +143,11 @@ class PathFlow(Flow):
             headers["X-Forwarded-Proto"] = "https"
         if self._cookies:
             headers["Cookie"] = "; ".join(list(self._cookies.values()))
-        request = HttpRequest(address=pod.address, port=pod.port, method="GET", target=route.target, headers=headers)
-        response = self._balancer.pool.send(request)
+        return HttpRequest(address=pod.address, port=pod.port, method="GET", target=route.target, headers=headers)
+
+    def send(self, number: int) -> str:
+        route = self._routes[number % len(self._routes)]
+        response = self._balancer.pool.send(self.request(number))
         for header in response.header_values("Set-Cookie"):
             name = header.partition("=")[0]
             if name in self._cookies or len(self._cookies) < _MAX_COOKIES:

@@ -43,6 +43,18 @@ def test_only_steady_and_unexplained_growth_is_a_leak(mebibytes, fields, expecte
     assert verdicts(judged_growth(mebibytes, **fields), "resource-grows") == expected
 
 
+@pytest.mark.parametrize(("with_habit", "expected"), [(LINEAR, "warning"), ([20] * 25, "PASS"), ([], "PASS")])
+def test_a_leak_that_only_unruly_clients_cause_names_their_habit(with_habit, expected):
+    def growth(mebibytes, habits):
+        gauge = Gauge(container="main", holding=Holding.MEMORY, readings=tuple(size * MIB for size in mebibytes))
+        return Growth(target=WEB, outcome=Outcome.OK, requests=512, gauges=(gauge,), habits=habits)
+
+    results = judged(judge_growth, growth([20] * 25, ()), growth(with_habit, ("sends slowly",)))
+
+    assert verdicts(results, "resource-grows") == expected
+    assert ("each client that sends slowly" in results[0].message) == (expected == "warning")
+
+
 def test_a_leak_has_its_size_and_its_end():
     (leak,) = judged_growth(LINEAR, limit=120 * MIB)
     assert (leak.numbers["per_request"], leak.numbers["requests_to_limit"]) == (2048, 51_000)
