@@ -109,6 +109,7 @@ def test_each_harmful_change_is_found_and_no_other(tmp_path: Path) -> None:
         ("rejected", "renamed"),
         ("breaks-login", "database"),
         ("breaks-login", "rotated"),
+        ("leaves-old-settings", "forgotten"),
         ("downtime", "pinned"),
     }
     assert named("PASS") >= {("downtime", "rolling"), *(("loses-data", e) for e in ("resized", "database", "rotated"))}
