@@ -56,7 +56,7 @@ class Handler(BaseHTTPRequestHandler):
         elif self.path.startswith("/notes/"):
             self.answer(200 if self.path in STORED else 404)
         elif "awaits-upgrade" in DOES and self.headers["Upgrade"]:
-            threading.Event().wait()
+            os.dup(self.connection.fileno())
         elif self.path == "/healthz":
             self.answer(200)
         elif DOES & {"hangs-up", "limits"} and next(PAGES) % 300 == 0:

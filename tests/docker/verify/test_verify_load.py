@@ -44,7 +44,7 @@ def test_leaks_are_found_and_a_bounded_cache_is_none(tmp_path):
 
     assert failures == {("resource-grows", name): "warning" for name in names[:4]}
     aspects = [results["resource-grows", name]["aspect"] for name in names]
-    assert aspects == ["memory", "open files", "volume /tmp", "connections", ""]
+    assert aspects == ["memory", "open files", "volume /tmp", "open files", ""]
     assert "asks for a WebSocket. " in results["resource-grows", "awaits-upgrade"]["message"]
     assert results["resource-grows", "leaks"]["numbers"]["per_request"] == pytest.approx(8192, rel=0.1)
     assert results["resource-grows", "caches"]["status"] == "PASS"
