@@ -51,8 +51,6 @@ IN_ANY_ROLLOUT: Mapping[str, frozenset[str]] = {
 }
 """A rule of the upgrade or the rollback → those by which a plain restart of the same workloads shows the same."""
 _GRACEFUL = frozenset({ROLLOUT, DELETED, DRAINED, EVICTED})
-_LOSS_FACTOR, _LOSS_SHARE = 3, 0.1
-"""An upgrade that loses more than both, of a rollout's loss and of its own writes, has a fault of its own."""
 _ENDS_THE_DRILLS = frozenset({durability.WRITES_LOST.name, recovery.NO_RETURN.name})
 
 
@@ -100,13 +98,16 @@ class _Side:
         return bool(self.results_like(result, Status.FAIL))
 
     def same_in_a_rollout(self, of_upgrade: Result) -> Result | None:
-        """Its failure in a plain restart that explains that one, if it has any."""
+        """Its failure in a plain restart that explains that one, if it has any.
+
+        The counts say nothing: a worker loses what it holds at that moment, which is two jobs or twenty by chance.
+        """
         restarted = set(of_upgrade.facts.restarted)
         for failure in self._failures:
             is_alike = failure.rule.name in IN_ANY_ROLLOUT.get(of_upgrade.rule.name, ())
             is_there = not restarted.isdisjoint({failure.subject, *failure.facts.faulted})
             is_graceful = not _GRACEFUL.isdisjoint({*failure.facts.drills, failure.aspect})
-            if is_alike and is_there and is_graceful and not _loses_far_more(of_upgrade, failure):
+            if is_alike and is_there and is_graceful:
                 return failure
         return None
 
@@ -289,11 +290,6 @@ def _is_news(unknown: Result, old: _Side) -> bool:
         return all(doubt.not_checked for doubt in old.results_like(unknown, Status.UNKNOWN))
     has_passed = any(passed.subject for passed in old.results_like(unknown, Status.PASS))
     return (unknown.origin is Origin.STAND_IN and has_passed) or old.has_failure(unknown)
-
-
-def _loses_far_more(of_upgrade: Result, in_a_rollout: Result) -> bool:
-    lost, examined = (of_upgrade.numbers.get(name, 0) for name in ("lost", "acknowledged"))
-    return lost > max(_LOSS_FACTOR * in_a_rollout.numbers.get("lost", 0), _LOSS_SHARE * examined)
 
 
 def _needs_an_object(note: Result) -> bool:

@@ -83,7 +83,7 @@ def test_what_else_the_old_version_fails_has_not_got_better() -> None:
         pytest.param(2, True, [[_LOST]], Status.PASS, id="as in any rollout"),
         pytest.param(2, True, [[_KEPT], [_LOST]], Status.PASS, id="as in some rollouts"),
         pytest.param(2, True, [[_KEPT], [_KEPT]], Status.FAIL, id="unlike a rollout"),
-        pytest.param(40, True, [[_LOST], [_LOST]], Status.FAIL, id="far more"),
+        pytest.param(22, True, [[_LOST]], Status.PASS, id="with a fuller backlog"),
         pytest.param(2, False, [], Status.FAIL, id="stored data"),
         pytest.param(
             2, True, [[replace(_LOST, facts=Facts(drills=("pod killed",)))], [_KEPT]], Status.FAIL, id="only in a kill"
