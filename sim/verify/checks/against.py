@@ -8,7 +8,7 @@ from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from sim.facts import Problem
-from sim.result import Origin, Result, Severity, Step, unfinished
+from sim.result import LIVE_STEPS, Origin, Result, Severity, Step, unfinished
 from sim.verdict import Status
 from sim.verify.checks.isolated import buckets
 from sim.verify.checks.left_out import left_out_rule
@@ -345,7 +345,7 @@ def _exceeds(failure: Result, baseline: Result) -> bool:
     """Whether a failure is more severe than the baseline, or larger in some part."""
     if failure.severity.rank < baseline.severity.rank:
         return True
-    if failure.rule.step is Step.ISOLATED and not baseline.extent:  # a report of an earlier release has none there
+    if failure.rule.step in LIVE_STEPS and not baseline.extent:  # a report of an earlier release has none there
         return False
     return any(amount > baseline.extent.get(part, 0) for part, amount in failure.extent.items())
 

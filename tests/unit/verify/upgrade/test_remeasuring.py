@@ -7,10 +7,11 @@ from dataclasses import replace
 import pytest
 
 from sim.facts import Facts
-from sim.result import Result, Step, unfinished
+from sim.result import Result, Step, measured, unfinished
 from sim.support.object_id import ObjectId
 from sim.verdict import Status
 from sim.verify.checks.against import compare_results
+from sim.verify.checks.predicted.liveness import CASCADE
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.journeys.rules import IN_ROLLBACK, IN_UPGRADE, LOSES_WRITES, REPEATS_WRITES
 from sim.verify.upgrade.remeasuring import Remeasuring
@@ -96,3 +97,17 @@ def test_a_loss_in_the_release_itself(rules, lost, restarted, on_old, status) ->
     loss = rules.lost.failed(_WORKER, "lost", numbers={"lost": lost, "acknowledged": 100}, facts=facts)
 
     assert _decide([loss], list(on_old), []) is status
+
+
+@pytest.mark.parametrize(
+    ("old", "further_runs", "status"),
+    [(["redis"], 1, Status.FAIL), (["redis", "mysql"], 0, Status.PASS), ([], 0, Status.PASS)],
+    ids=["one more dependency", "the same two", "a report without extents"],
+)
+def test_an_old_weakness_that_has_spread_is_worse(old, further_runs, status) -> None:
+    def cascade(dependencies):
+        return measured(CASCADE).failed(_WORKER, "restarted", extent=dict.fromkeys(dependencies, 1.0))
+
+    new = [cascade(["redis", "mysql"])]
+
+    assert _decide(new, [[cascade(old)]] * (1 + further_runs), [new] * further_runs) is status

@@ -133,6 +133,8 @@ def _restarted(exposures: Sequence[_Exposure], details: Details, subjects: Subje
         evidence.append(failures[0].message)
     facts = Facts(drills=(first.turn.drill,), faulted=faulted, container=first.container)
     details = details | {"severity": Severity.ERROR, "numbers": {"restarted": killed}, "facts": facts}
+    # With --against, a probe that restarts the pods for one more dependency is worse.
+    details["extent"] = {exposure.outage.target: 1.0 for exposure in exposures}
     message = f"Its liveness probe restarted {which} while {subjects.names(faulted)} was {state}."
     return _RULE.failed(first.program, message, *evidence, **details)
 
