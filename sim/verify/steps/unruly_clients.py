@@ -44,11 +44,15 @@ class UnrulyClients:
         meter = use_meter(platform, self.containers.of(each for each in platform.workloads if each.id in reach))
         meter.read()
         unruly = [UnrulyFlow(flow, self.balancer.pool, list(HABITS)) for flow in paths]
-        for growth in self._by_habit(paths, self._measure(unruly)):
+        batches = self._batches_of(unruly)
+        for growth in self._by_habit(paths, _measure(batches, unruly)):
             recorder.record(growth)
         broken = []
         for flow in unruly:
-            if not (after := await_recovery(platform, flow.plain)).is_ok:
+            if (after := await_recovery(platform, flow.plain)).is_ok:
+                for errors in batches.errors_of(flow):
+                    recorder.record(errors)
+            else:
                 recorder.record(climb_of(flow))
                 recorder.record(replace(after, flow=flow.name))
                 broken.append(flow.plain)
@@ -57,10 +61,8 @@ class UnrulyClients:
         recorder.record(AfterLoad(target="", outcome=Outcome.OK, flow=UNRULY_CLIENTS, restarts=restarts))
         return [flow for flow in flows if flow not in broken]
 
-    def _measure(self, flows: Sequence[UnrulyFlow]) -> list[Growth]:
-        batches = Batches(self.platform, self.balancer, Gauges(self.platform, self.containers, flows), _MAX_DURATION_S)
-        batches.warm_up(flows)
-        return [replace(growth, habits=flows[0].habits) for growth in batches.measure_growth(soak_s=0.0)]
+    def _batches_of(self, flows: Sequence[UnrulyFlow]) -> Batches:
+        return Batches(self.platform, self.balancer, Gauges(self.platform, self.containers, flows), _MAX_DURATION_S)
 
     def _by_habit(self, paths: Sequence[PathFlow], growths: Sequence[Growth]) -> list[Growth]:
         """Where something leaks, tries one habit after the other until it is known which is the cause."""
@@ -70,8 +72,14 @@ class UnrulyClients:
             suspects = [flow for flow in paths if not unexplained.isdisjoint(map(str, flow.reach))]
             if not suspects:
                 break
-            alone = self._measure([UnrulyFlow(flow, self.balancer.pool, [habit]) for flow in suspects])
+            flows = [UnrulyFlow(flow, self.balancer.pool, [habit]) for flow in suspects]
+            alone = _measure(self._batches_of(flows), flows)
             explained = unexplained & leaking_workloads(alone)
             by_workload |= {growth.target: growth for growth in alone if growth.target in explained}
             unexplained -= explained
         return list(by_workload.values())
+
+
+def _measure(batches: Batches, flows: Sequence[UnrulyFlow]) -> list[Growth]:
+    batches.warm_up(flows)
+    return [replace(growth, habits=flows[0].habits) for growth in batches.measure_growth(soak_s=0.0)]
