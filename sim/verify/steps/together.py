@@ -52,13 +52,14 @@ class AllTogether:
                 self._at_peak({flow: held_rate_per_s(climbs[flow.name].stages) for flow in group})
 
     def _at_objectives(self, rates: _Rates) -> bool:
-        """Repeats it while other work on the machine may explain a miss. Returns whether all work afterwards."""
+        """Repeats it while other work on the machine may explain every miss. Returns whether all work afterwards."""
         shortest_s, longest_s = _OBJECTIVE_RANGE_S
         duration_s = min(longest_s, max(shortest_s, *(2 + MIN_ANSWERS / rate for rate in rates.values())))
         for _ in range(MOST_ATTEMPTS):
             outcomes = self._send(rates, duration_s, is_for_objective=True)
             is_sound = all(each.after.is_ok and not each.after.restarts for each in outcomes)
-            if not is_sound or not any(map(_may_have_missed_by_chance, outcomes)):
+            misses = [each.load.stages[0] for each in outcomes if _has_missed_its_objective(each.load)]
+            if not (is_sound and misses and all(map(shortage_in, misses))):
                 break
         self._record(outcomes)
         return is_sound
@@ -135,6 +136,5 @@ def _rate_of_met_objective(climb: Climb) -> float:
     return objective.rate_per_s if stage.rate_per_s >= objective.rate_per_s and meets(stage, objective) else 0.0
 
 
-def _may_have_missed_by_chance(outcome: _Outcome) -> bool:
-    (stage,), objective = outcome.load.stages, outcome.load.objective
-    return bool(objective and not meets(stage, objective) and shortage_in(stage))
+def _has_missed_its_objective(load: Together) -> bool:
+    return load.objective is not None and not meets(load.stages[0], load.objective)
