@@ -43,7 +43,8 @@ def sever(attempt: Attempt, fault: Severance, *, is_silent: bool) -> Hits:
     for client in attempt.workloads:
         if still_open := kernel.look([client]):
             hits[client.id] = fault(attempt, client, still_open)
-            severed |= set() if hits[client.id].refusal else still_open
+            if not hits[client.id].refusal:
+                severed |= still_open
         else:
             now_s = attempt.recorder.clock.now_s()
             hits[client.id] = Hit.refused(now_s, "it no longer kept a connection open", left_out=True)
