@@ -41,6 +41,7 @@ def test_a_lasting_finding_is_compared_by_its_severity(old, new, expected, statu
 
 _KEPT = WRITES_LOST.passed(_DB, "kept")
 _NOTE = replace(_ERROR, severity=Severity.NOTE)
+_ONE_ROW = replace(_ERROR, extent={"rows": 1})
 _DOUBT = WRITES_LOST.unknown(_DB, "not known")
 _ALONE = SINGLE_POINT.failed(_DB, "down")
 _SKIPPED = left_out(Step.SURVIVES, "to drain", "no consent")
@@ -53,7 +54,10 @@ _CASES = {
     "a new note": ([_KEPT], [_NOTE], ""),
     "a warning became a note": ([_WARNING], [_NOTE], "unchanged"),
     "an error became a note": ([_ERROR], [_NOTE], "better"),
-    "it has grown": ([_ERROR], [replace(_ERROR, extent={"rows": 1})], "worse"),
+    "it has grown": ([_ONE_ROW], [replace(_ERROR, extent={"rows": 2})], "worse"),
+    "it has a further part": ([_ONE_ROW], [replace(_ERROR, extent={"rows": 1, "keys": 1})], "worse"),
+    "it is as large": ([_ONE_ROW], [_ONE_ROW], "unchanged"),
+    "an earlier release did not keep its size": ([_ERROR], [_ONE_ROW], "unchanged"),
     "other facts of the same finding": ([_ERROR], [replace(_ERROR, facts=Facts(reason="Error"))], "unchanged"),
     "new, and another drill had been skipped": ([_KEPT, _SKIPPED], [_ERROR], "worse"),
     "new, and its drill may have been skipped": ([_SKIPPED], [_ERROR], "undecided"),
