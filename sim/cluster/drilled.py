@@ -14,6 +14,7 @@ from sim.cluster.capabilities import (
 )
 from sim.cluster.permissions import Disruption
 from sim.cluster.resources import NODES, Object, Resource, name_of, namespace_of, uid_of
+from sim.engine.host_channels import Channel
 from sim.engine.host_facts import HostLoad
 from sim.engine.images.reference import repository_of, short_reference
 from sim.errors import Refused
@@ -127,6 +128,10 @@ class DrilledCluster(Protocol):
 
     def in_network(self, pod: Object, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
         """Runs a network tool as root in the pod's network namespace. Raises RigError, always without own nodes."""
+        ...
+
+    def open_in_network(self, pod: Object, module: str) -> Channel:
+        """Starts a program of sim's there, and connects to it. Raises RigError, always without own nodes."""
         ...
 
     def remember(self, undo: Undo) -> None:

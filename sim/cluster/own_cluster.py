@@ -28,6 +28,7 @@ from sim.cluster.shared.limits import PYTHON_IMAGE
 from sim.engine import host
 from sim.engine.connection import connect
 from sim.engine.contention.meter import metering
+from sim.engine.host_channels import Channel
 from sim.engine.host_facts import HostLoad
 from sim.engine.tunnel.sharing import why_tunnel_was_lost
 from sim.errors import Refused, RigError
@@ -201,6 +202,9 @@ class OwnCluster:
 
     def in_network(self, pod: Object, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:
         return self._pods.namespaces(lambda _: pod).run(name_of(pod), argv, stdin)
+
+    def open_in_network(self, pod: Object, module: str) -> Channel:
+        return self._pods.namespaces(lambda _: pod).open_module(name_of(pod), module)
 
     def remember(self, undo: Undo) -> None:
         pass

@@ -31,7 +31,13 @@ from sim.errors import RigError
 _TASK = "host-helper"
 _IMAGE = "sim/network-tools"
 _PACKAGE = Path(__file__).parents[1]
-_SOURCES = ("engine/on_host/*.py", "services/prober/*.py", "services/alert_sink/memory.py")
+_SOURCES = (
+    "engine/on_host/*.py",
+    "services/prober/*.py",
+    "services/alert_sink/memory.py",
+    "faults/packet_delay.py",
+    "faults/tap/*.py",
+)
 """They are copied in, so that the image of any release serves."""
 _IPTABLES = b'#!/bin/sh\nexec nsenter --mount="$ENGINE_MOUNTS" iptables "$@"\n'
 """The engine's own, which is of the variant that its kernel has."""

@@ -29,7 +29,11 @@ _NETLINK_NETFILTER = 12
 _QUEUE_SUBSYSTEM = 3
 _PACKET, _VERDICT, _CONFIG = 0, 1, 2
 _REQUEST, _REQUEST_ACK = 1, 5
-_BIND, _COPY_META, _ACCEPT = 1, 1, 1
+_BIND = 1
+_COPY_META, _COPY_PACKET = 1, 2
+_DROP, _ACCEPT = 0, 1
+_PACKET_HEADER, _CONTENTS = 1, 10
+_MAX_PACKET_BYTES = 0xFFFF
 _LOOK_S = 0.5
 _LENGTH = 65_536
 
@@ -45,35 +49,48 @@ def message(kind: int, number: int, payload: bytes, flags: int = _REQUEST_ACK) -
     return struct.pack("=IHHII", 16 + len(body), (_QUEUE_SUBSYSTEM << 8) | kind, flags, 0, 0) + body
 
 
-def packet_ids(datagram: bytes) -> list[int]:
-    """The ids of the packets in one datagram from the netlink socket."""
-    found: list[int] = []
+def packets_in(datagram: bytes) -> list[tuple[int, bytes]]:
+    """The packets in one datagram from the netlink socket: the id of each, and its contents if those are copied."""
+    found = []
     offset = 0
     while offset + 16 <= len(datagram):
         length, kind = struct.unpack_from("=IH", datagram, offset)
         if length < 16:
             break
         if kind == (_QUEUE_SUBSYSTEM << 8) | _PACKET:
-            place, end = offset + 20, offset + length
-            while place + 8 <= end:
-                size, what = struct.unpack_from("=HH", datagram, place)
-                if what == 1:
-                    found.append(struct.unpack_from("!I", datagram, place + 4)[0])
-                if size < 4:
-                    break
-                place += (size + 3) & ~3
+            attributes = _attributes_in(datagram[offset + 20 : offset + length])
+            if len(header := attributes.get(_PACKET_HEADER, b"")) >= 4:
+                found.append((struct.unpack_from("!I", header)[0], attributes.get(_CONTENTS, b"")))
         offset += (length + 3) & ~3
     return found
 
 
-def bound(number: int) -> socket.socket:
+def _attributes_in(body: bytes) -> dict[int, bytes]:
+    attributes = {}
+    place = 0
+    while place + 4 <= len(body):
+        size, kind = struct.unpack_from("=HH", body, place)
+        if size < 4:
+            break
+        attributes[kind] = body[place + 4 : place + size]
+        place += (size + 3) & ~3
+    return attributes
+
+
+def decide(link: socket.socket, number: int, packet: int, *, passes: bool) -> None:
+    verdict = attribute(2, struct.pack("!II", _ACCEPT if passes else _DROP, packet))
+    with contextlib.suppress(OSError):
+        link.send(message(_VERDICT, number, verdict, _REQUEST))
+
+
+def bound(number: int, *, with_contents: bool = False) -> socket.socket:
     """The socket of packet queue ``number``. Raises OSError when the kernel has no packet queues."""
     link = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, _NETLINK_NETFILTER)
     link.bind((0, 0))
     link.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 * 2**20)
     for part in (
         attribute(1, struct.pack("!BBH", _BIND, 0, socket.AF_INET)),
-        attribute(2, struct.pack("!IB", 0, _COPY_META)),
+        attribute(2, struct.pack("!IB", _MAX_PACKET_BYTES, _COPY_PACKET if with_contents else _COPY_META)),
         attribute(3, struct.pack("!I", _LENGTH)),
     ):
         link.send(message(_CONFIG, number, part))
@@ -100,7 +117,7 @@ def hold(link: socket.socket, ear: socket.socket, number: int, how: tuple[float,
             return
         if link in heard:
             with contextlib.suppress(OSError):  # ENOBUFS: the kernel had to drop some packets
-                for packet in packet_ids(link.recv(1 << 20)):
+                for packet, _ in packets_in(link.recv(1 << 20)):
                     due_s = time.monotonic() + max(0.0, delay_s + rng.uniform(-jitter_s, jitter_s))
                     # keeps packets in order: a network path delays, it does not reorder
                     latest_s = max(latest_s, due_s)
@@ -108,8 +125,7 @@ def hold(link: socket.socket, ear: socket.socket, number: int, how: tuple[float,
         now_s = time.monotonic()
         while held and held[0][0] <= now_s:
             _, packet = held.popleft()
-            with contextlib.suppress(OSError):
-                link.send(message(_VERDICT, number, attribute(2, struct.pack("!II", _ACCEPT, packet)), _REQUEST))
+            decide(link, number, packet, passes=True)
 
 
 def _has_interface() -> bool:
@@ -125,19 +141,19 @@ def _chain(number: int) -> str:
     return f"SIM_DELAY_{number}"
 
 
-def _iptables(*arguments: str, must: bool = True) -> None:
+def iptables(*arguments: str, must: bool = True) -> None:
     subprocess.run(["iptables", "-w", "-t", "mangle", *arguments], check=must, capture_output=True)
 
 
 def _put_rules(number: int, addresses: list[str]) -> None:
     chain = _chain(number)
     queue = ("-j", "NFQUEUE", "--queue-num", str(number), "--queue-bypass")
-    _iptables("-N", chain)
+    iptables("-N", chain)
     for address in addresses:
-        _iptables("-A", chain, "-s", address, *queue)
+        iptables("-A", chain, "-s", address, *queue)
     if not addresses:
-        _iptables("-A", chain, "!", "-i", "lo", *queue)
-    _iptables("-I", "INPUT", "-j", chain)
+        iptables("-A", chain, "!", "-i", "lo", *queue)
+    iptables("-I", "INPUT", "-j", chain)
 
 
 def begin(number: int, how: tuple[float, float, str], addresses: list[str]) -> int:
@@ -171,9 +187,9 @@ def _say(word: str) -> None:
 
 def end(number: int) -> int:
     chain = _chain(number)
-    _iptables("-D", "INPUT", "-j", chain, must=False)
-    _iptables("-F", chain, must=False)
-    _iptables("-X", chain, must=False)
+    iptables("-D", "INPUT", "-j", chain, must=False)
+    iptables("-F", chain, must=False)
+    iptables("-X", chain, must=False)
     with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as voice:
         voice.settimeout(5.0)
         voice.connect(_ear(number))

@@ -13,7 +13,7 @@ import pytest
 from sim.cli.app import cli
 
 _ROOT = Path(__file__).parents[2]
-_IN_CONTAINERS = re.compile(r"/(on_host|in_pod|services)/|program\.py|packet_delay\.py")
+_IN_CONTAINERS = re.compile(r"/(on_host|in_pod|tap|services)/|program\.py|packet_delay\.py")
 _OF_LINUX = re.compile(r"^/(proc|sys)(/|$)")
 _EXCEPTIONS = {
     "sim/faults/sockets.py": "names the files for a command in a pod's network namespace",

@@ -20,6 +20,7 @@ from sim.cluster.shared import guarding, lease, roles
 from sim.cluster.shared.consent import Consent
 from sim.cluster.shared.gate import Gate
 from sim.cluster.shared.limits import RunLimits
+from sim.engine.host_channels import Channel
 from sim.engine.host_facts import HostLoad
 from sim.errors import RigError
 from sim.servers.endpoint import Endpoint
@@ -73,6 +74,9 @@ class SharedCluster:
         return None
 
     def in_network(self, pod: Object, argv: Sequence[str], stdin: str = "") -> tuple[int, str]:  # noqa: ARG002 - never
+        raise RigError("sim does not change a pod's network in your cluster.")
+
+    def open_in_network(self, pod: Object, module: str) -> Channel:  # noqa: ARG002 - never
         raise RigError("sim does not change a pod's network in your cluster.")
 
     def remember(self, undo: Undo) -> None:

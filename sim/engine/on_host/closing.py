@@ -33,11 +33,14 @@ def reset_through_owners(selection: str) -> None:
                 connection.shutdown(socket.SHUT_RDWR)
 
 
-def main(selection: str) -> None:
+def reset(selection: str) -> bool:
+    """Returns whether they are gone."""
     _run_ss(selection, "--kill")
     if _run_ss(selection):  # the kernel lacks CONFIG_INET_DIAG_DESTROY, as that of WSL does
         reset_through_owners(selection)
+        return not _run_ss(selection)
+    return True
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    reset(sys.argv[1])

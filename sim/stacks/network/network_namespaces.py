@@ -10,7 +10,7 @@ from docker.errors import DockerException, NotFound
 from requests.exceptions import RequestException
 
 from sim.engine.connection import engine_message, no_answer
-from sim.engine.host_channels import open_program
+from sim.engine.host_channels import Channel, open_program
 from sim.engine.host_helper import helper_image, host_helper
 from sim.engine.on_host.processes import run_in_network
 from sim.errors import RigError
@@ -73,6 +73,10 @@ class NetworkNamespaces:
                 return done[0], done[1]
             self.forget([server])
         raise RigError(f"The network namespace of {server} cannot be entered.", next_step="sim doctor")
+
+    def open_module(self, server: str, module: str) -> Channel:
+        """Start a module of the host helper's, which enters the server's network namespace by itself."""
+        return open_program(self._client, "-S", "-m", module, str(self.pid(server)))
 
     def start_container(self, server: str, argv: Sequence[str], stdin: str) -> tuple[int, str]:
         """As :meth:`run`, but in a new container of the pod, for a short input."""

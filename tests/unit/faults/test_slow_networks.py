@@ -12,7 +12,7 @@ from sim.faults.bandwidth import Bandwidth
 from sim.faults.fault import Fault
 from sim.faults.latency import Latency
 from sim.faults.loss import Loss
-from sim.faults.packet_delay import attribute, message, packet_ids
+from sim.faults.packet_delay import attribute, message, packets_in
 from sim.history import Outcome
 from tests.unit.samples.contexts import phases, platform_context
 
@@ -104,10 +104,10 @@ def test_network_rules_that_cannot_be_removed_raise_and_stay_on_record() -> None
 def test_packet_ids_are_parsed_from_netlink_messages_and_noise_has_none() -> None:
     other = attribute(9, b"abc")
     packets = [message(0, 5, other + attribute(1, struct.pack("!IHB", number, 0x0800, 1))) for number in (7, 8)]
-    assert packet_ids(b"".join(packets)) == [7, 8]
-    assert packet_ids(message(2, 5, other)) == []
+    assert packets_in(b"".join(packets)) == [(7, b""), (8, b"")]
+    assert packets_in(message(2, 5, other)) == []
     noise = random.Random(1).randbytes(200)  # noqa: S311 - repeatable
-    assert packet_ids(b"\x03\x00\x00\x00" + noise) == []
+    assert packets_in(b"\x03\x00\x00\x00" + noise) == []
 
 
 def test_latency_against_a_server_that_only_answers_is_measured_from_its_client() -> None:
