@@ -1,36 +1,46 @@
-"""Stores a file for each POST /FOLDER/NAME, and lists a folder for GET /FOLDER.
+"""An application that writes the files which its arguments name, and leaves what every program leaves."""
 
-Like many programs, it exits if the host in NEEDS does not listen yet, and relies on being restarted.
-"""
-
+import http.server
 import os
-import socket
-import time
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+import secrets
+import signal
+import sqlite3
+import sys
 from pathlib import Path
 
 
-class Files(BaseHTTPRequestHandler):
-    def do_POST(self):
-        file = Path(self.path)
-        file.parent.mkdir(exist_ok=True)
-        file.write_text(file.name)
-        self.answer("")
+def _write(path: str) -> None:
+    Path(path).parent.mkdir(parents=True, exist_ok=True)
+    Path(path).write_text(secrets.token_hex(20))
 
-    def do_GET(self):
-        self.answer(" ".join(file.read_text() for file in Path(self.path).glob("*")))
 
-    def answer(self, text):
-        self.send_response(200)
-        self.send_header("Content-Length", str(len(text)))
+def _open_database(path: str) -> sqlite3.Connection:
+    """It stays open, so its rows are only in the write-ahead log."""
+    database = sqlite3.connect(path, isolation_level=None)
+    database.executescript("PRAGMA journal_mode = WAL; CREATE TABLE IF NOT EXISTS orders (note TEXT)")
+    return database
+
+
+class _Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self) -> None:
+        redirects = "redirect" in sys.argv and self.path != "/healthz"
+        self.send_response(302 if redirects else 200)
+        self.send_header("Content-Length", "0")
         self.end_headers()
-        self.wfile.write(text.encode())
-
-    def log_message(self, *_):
-        pass
 
 
-if needed := os.environ.get("NEEDS"):
-    socket.create_connection((needed, 8080), timeout=2).close()
-time.sleep(float(os.environ.get("START_S", "0")))
-ThreadingHTTPServer(("", 8080), Files).serve_forever()
+def _write_files() -> list[sqlite3.Connection]:
+    for leftover in ("/data/cache/{}", "/data/app-{}.log", "/data/app.pid", "/data/settings-{}.ini", "/tmp/{}"):  # noqa: S108
+        _write(leftover.format(secrets.token_hex(8)))
+    databases = [_open_database("/data/celerybeat-schedule")]
+    if "database" in sys.argv:
+        databases.append(_open_database("/data/shop.db"))
+    if "upload" in sys.argv:
+        _write(f"/data/uploads/2026/{secrets.token_hex(8)}.png")
+    return databases
+
+
+if __name__ == "__main__":
+    signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
+    open_databases = [] if "nothing" in sys.argv else _write_files()
+    http.server.ThreadingHTTPServer(("", 8080), _Handler).serve_forever()

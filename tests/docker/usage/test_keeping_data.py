@@ -49,7 +49,7 @@ class Developer:
         self.writers = writers.Writers({row["app"]: next(iter(row["ports"].values())) for row in rows})
 
     def _write_manifests(self, **edits):
-        write_manifests(self._folder, writers.objects(**(self._edits | edits)), "files_program.py")
+        write_manifests(self._folder, writers.objects(**(self._edits | edits)), "uploads_program.py")
 
     def _edit(self, **edits):
         self._edits |= edits
