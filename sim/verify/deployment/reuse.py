@@ -51,6 +51,8 @@ def mark_inputs(adapted: Adapted, workloads: list[Workload], earlier: Earlier) -
         digests = {_INPUTS: _digest_of_inputs(adapted, workload, template)}
         secrets, earlier_secrets = (_digest_of_secrets(each, workload, template) for each in (objects, earlier.objects))
         marks = mapping_at(earlier.objects.get(str(workload.id)), *workload.path[:-1], "metadata", "annotations")
+        if _INPUTS in marks and _differs_only_in_sims_builds(adapted, workload, template, earlier):
+            digests[_INPUTS] = str(marks[_INPUTS])
         # Release 0.6 has not marked the Secrets, which is no reason to replace its pods.
         if not marks or _SECRETS in marks or secrets != earlier_secrets:
             digests[_SECRETS] = secrets
@@ -71,14 +73,30 @@ def _digest_of_secrets(objects: Mapping[str, Object], workload: Workload, templa
     return _digest(values)
 
 
-def _digest_of_inputs(adapted: Adapted, workload: Workload, template: Object) -> str:
+def _config_maps_of(adapted: Adapted, workload: Workload, template: Object) -> dict[ObjectId, Object]:
     text = json.dumps(template, default=str)
-    config_maps = [
-        body
+    return {
+        object_id: body
         for object_id, body in adapted.objects.items()
         if object_id.kind == "ConfigMap" and object_id.created_in == workload.namespace
         if f'"{object_id.name}"' in text
-    ]
+    }
+
+
+def _differs_only_in_sims_builds(adapted: Adapted, workload: Workload, template: Object, earlier: Earlier) -> bool:
+    """Whether it is a Job that runs no image of the user's, and whose ConfigMaps are as they were.
+
+    A new release of sim may build the same software anew, which is no reason to run a migration again.
+    """
+    images = adapted.provided[workload.id].values()
+    if not workload.runs_to_completion or not all(image and image.software for image in images):
+        return False
+    config_maps = _config_maps_of(adapted, workload, template).items()
+    return all(_digest(body) == _digest(earlier.objects.get(str(object_id))) for object_id, body in config_maps)
+
+
+def _digest_of_inputs(adapted: Adapted, workload: Workload, template: Object) -> str:
+    config_maps = list(_config_maps_of(adapted, workload, template).values())
     images = [image.content if image else None for image in adapted.provided[workload.id].values()]
     return _digest([config_maps, images])
 

@@ -8,6 +8,7 @@ import pytest
 
 from sim.cli.stack.shell import split_command, split_container
 from sim.clock import SteppedClock
+from sim.cluster.drilled import Provided
 from sim.develop import control
 from sim.develop.generated_values import load_generated, settle_values
 from sim.errors import RigError
@@ -68,6 +69,26 @@ def test_a_pod_is_replaced_for_the_keys_that_it_reads(edit, is_replaced):
         return adapted.objects[known(web)]
 
     assert (marked({}) != marked(edit)) is is_replaced
+
+
+@pytest.mark.parametrize(
+    ("software", "schema", "runs_again"), [("postgresql", "1", False), ("postgresql", "2", True), ("", "1", True)]
+)
+def test_a_job_runs_again_for_the_users_changes_and_not_for_a_new_build_of_sims(software, schema, runs_again):
+    job = deployment("migrate", "postgres:17") | {"kind": "Job", "apiVersion": "batch/v1"}
+    job["spec"]["template"]["spec"]["volumes"] = [{"name": "sql", "configMap": {"name": "schema"}}]
+
+    def applied(content, text, earlier):
+        config_map = made("ConfigMap", "schema", data={"schema.sql": text})
+        adapted = SimpleNamespace(
+            objects={known(job): deepcopy(job), known(config_map): config_map},
+            provided={known(job): {"main": Provided(software=software, content=content)}},
+        )
+        mark_inputs(adapted, inventory_of(job).workloads, Earlier(Mock(), Mock(), earlier))
+        return {str(object_id): body for object_id, body in adapted.objects.items()}
+
+    first = applied("an earlier build", "1", {})
+    assert (applied("a new build", schema, first)[str(known(job))] != first[str(known(job))]) is runs_again
 
 
 @pytest.mark.parametrize(
