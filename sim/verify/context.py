@@ -15,6 +15,7 @@ from sim.manifests.discover.model import Workload
 from sim.manifests.read.manifest_set import ManifestSet
 from sim.manifests.units.finding import Unit
 from sim.result import Replacement, Result, Step, has_live_step
+from sim.support.object_id import ObjectId
 from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.operations import CRON_JOBS
 from sim.verify.options import LiveOptions
@@ -56,6 +57,8 @@ class Hooks:
     """What is wrong in the topology that a unit was rendered from, and shows in no manifest."""
     on_started: Callable[[Deployed], None] = lambda _platform: None
     """Is called once the workloads have started, before any step has used them."""
+    changed_workloads: Callable[[Deployed], Iterable[ObjectId]] = lambda _platform: ()
+    """Those that are new or differ, where there is an old side."""
     beside_drills: Callable[[], SideWork | None] = lambda: None
     """Is called once the journeys have been tried, if the machine has room for another cluster."""
     after_last_step: Callable[[], None] = lambda: None

@@ -73,6 +73,8 @@ class LiveOptions:
     jobs: int | None = None
     """How many copies of the deployment share the drills; None lets sim choose."""
     shard: ShardChoice | None = None
+    minutes: float | None = None
+    """No drill begins that would end later than this after the run's beginning."""
     urls: tuple[str, ...] = ()
     """The project's URLs, which the drills request."""
     journeys: tuple[Journey, ...] = ()
@@ -138,4 +140,4 @@ class LiveOptions:
 
     def copy_for_another_side(self) -> LiveOptions:
         """The options for the old side or a patched copy. Neither runs on a kept cluster or on the user's workloads."""
-        return replace(self, keep=False, reuse=False, stack="", shared=None)
+        return replace(self, keep=False, reuse=False, stack="", shared=None, minutes=None)

@@ -314,7 +314,9 @@ def _notes_on_acceptances(
     if not saved.acceptances:
         return ()
     options = context.options
-    has_all_drills = not (options.drills or options.shard or options.workloads or options.left_out.objects)
+    has_all_drills = not any(
+        (options.drills, options.shard, options.minutes, options.workloads, options.left_out.objects)
+    )
     ran_everything = len(context.steps) == len(Step) and not outcome.interrupted and has_all_drills
     runs = saved.joined(outcome.runs, evidence)
     cause_of = cause_keys(replace(saved.heading, steps=tuple(settled(runs))))

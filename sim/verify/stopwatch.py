@@ -60,6 +60,10 @@ class Stopwatch:
         lap = self._lap
         return lap.phase if lap else None
 
+    def elapsed_s(self) -> float:
+        """Since the first phase began."""
+        return 0.0 if self._origin_s is None else time.monotonic() - self._origin_s
+
     def for_group(self, group: str) -> Stopwatch:
         """One for the thread of a drill group, whose spans join this one's."""
         return Stopwatch(self.read, group, self._origin_s, self._spans, copy=self.copy)

@@ -23,6 +23,8 @@ TARGETS = {
     "full": 1.0,
     "shop": 0.5,
     "faulty-shop": 0.5,
+    "shop-drills": 0.6,
+    "faulty-shop-drills": 0.6,
     "tutorial": 0.6,
     "slow-worker": 0.4,
     "applications": 1.0,
@@ -31,9 +33,18 @@ TARGETS = {
     "chart-up": 1.15,
 }
 """``applications`` is ``verify`` on several unrelated ones."""
+_DRILLS_OF_0_7 = (
+    "--steps",
+    "5",
+    "--drills",
+    "kill,drain,delete,rollout,outage,hang,failover,cold-start,memory,power-loss",
+)
+"""Those that apply to the shop."""
 _ON_THE_SHOP = {
     "shop": ("overlays/corrected",),
     "faulty-shop": ("overlays/faulty",),
+    "shop-drills": ("overlays/corrected", *_DRILLS_OF_0_7),
+    "faulty-shop-drills": ("overlays/faulty", *_DRILLS_OF_0_7),
     "tutorial": ("overlays/faulty", "--drills", "kill,drain,outage,memory", "--fix"),
     "slow-worker": ("overlays/corrected",),
     "pull-request": ("overlays/changed", "--against", "overlays/corrected"),

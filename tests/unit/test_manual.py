@@ -78,4 +78,4 @@ def test_readme_counts_the_drills_and_the_drilled_servers() -> None:
 
 def test_the_table_of_drills_has_each_in_its_order() -> None:
     table = _prose(_ROOT / "docs/reference/drill-method.md").split("\n## ")[1]
-    assert re.findall(r"^\| `(\w[\w-]+)` \|", table, re.MULTILINE) == [drill.option for drill in DRILLS]
+    assert re.findall(r"^\| `(\w[\w+-]+)` \|", table, re.MULTILINE) == [drill.option for drill in DRILLS]

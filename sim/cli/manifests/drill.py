@@ -39,7 +39,7 @@ from sim.verdict import Status
 from sim.verify.cluster.recorder import FAULT_BEGINS
 from sim.verify.context import Hooks
 from sim.verify.drills.drill import Drill
-from sim.verify.drills.table import DRILLS
+from sim.verify.drills.table import ALL_DRILLS
 from sim.verify.options import LiveOptions
 from sim.verify.pipeline import VerifyRequest, verify
 from sim.verify.report import write
@@ -48,7 +48,7 @@ from sim.verify.report.model import Report
 from sim.verify.report.repeat_command import RepeatCommand
 from sim.verify.sources import Sources
 
-_DRILLS = {drill.option: drill for drill in DRILLS if drill.option != "upgrade"}
+_DRILLS = {drill.option: drill for drill in ALL_DRILLS if drill.option != "upgrade"}
 _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
 
 
@@ -58,7 +58,7 @@ def is_drill(name: str) -> bool:
 
 def list_drills(stack_id: str) -> None:
     for name, drill in _DRILLS.items():
-        click.echo(wrapped(drill.does, f"{name:<12}", " " * 12))
+        click.echo(wrapped(drill.does, f"{name:<15}", " " * 15))
     click.echo(f"\nsim drill DRILL runs one on stack {stack_id}; workloads may follow the name.")
 
 

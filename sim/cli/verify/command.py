@@ -17,7 +17,10 @@ from sim.cli.verify.options import VerifyOptions, verify_options
     groups={
         "Input": "--values --set --release --namespace --unit --topology --no-topology --env",
         "Images": "--build --pull --image --server-versions",
-        "Steps": "--steps --skip --server --part --drills --workload --complete --url --locustfile --workers --seed",
+        "Steps": (
+            "--steps --skip --server --part --drills --workload --complete --minutes --url --locustfile --workers"
+            " --seed"
+        ),
         "Verdict": "--fix --against --since --accepted --strict",
         "Local cluster": "--keep --reuse --stack --yes --jobs --shard",
         "Your cluster": (

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 
 from sim.cli import context_options
@@ -20,6 +21,7 @@ def refuse_contradictions(options: VerifyOptions, steps: Sequence[Step]) -> None
     _refuse_misuse_of_since(options)
     _refuse_misuse_of_jobs(options)
     _refuse_misuse_of_shard(options, steps)
+    _refuse_misuse_of_minutes(options, steps)
     context_options.refuse_misuse(options.context_name, ("keep", "reuse", "stack"))
     if options.stack and options.against:
         raise BadInput("--against needs clusters of its own.", next_step="omit --stack")
@@ -87,6 +89,21 @@ def _refuse_misuse_of_shard(options: VerifyOptions, steps: Sequence[Step]) -> No
     ):
         if is_set:
             raise BadInput(f"--shard does not work with {flag}: {why}.", next_step="omit one of them")
+
+
+def _refuse_misuse_of_minutes(options: VerifyOptions, steps: Sequence[Step]) -> None:
+    if options.minutes is None:
+        return
+    if math.isnan(options.minutes):
+        raise BadInput("--minutes is not a number.", next_step="such as --minutes 10")
+    if Step.SURVIVES not in steps:
+        raise BadInput("--minutes limits the drills of step 5, which is skipped.", next_step="omit --minutes")
+    for flag, is_set, why in (
+        ("--context", options.is_for_users_cluster, "--time-limit is for your cluster"),
+        ("--shard", options.shard is not None, "the shards must run every drill between them"),
+    ):
+        if is_set:
+            raise BadInput(f"--minutes does not work with {flag}: {why}.", next_step="omit one of them")
 
 
 def _refuse_unused_images(options: VerifyOptions, steps: Sequence[Step]) -> None:

@@ -48,6 +48,7 @@ class VerifyOptions:
     complete: bool
     jobs: int | None
     shard: str | None
+    minutes: float | None
     url: str
     locustfile: Path | None
     workers: int | None
@@ -93,6 +94,7 @@ class VerifyOptions:
         return {form: path for form, path in paths.items() if path is not None}
 
 
+_MAX_MINUTES = 24 * 60
 _MAX_JOBS = 16
 _FILE = click.Path(path_type=Path, dir_okay=False)
 _EXISTING_FILE = click.Path(path_type=Path, dir_okay=False, exists=True)
@@ -138,6 +140,13 @@ _OPTIONS = (
         is_flag=True,
         help="Drill every workload, also identical ones, in one group. Hold each fault in full, and keep the real"
         " readiness delays.",
+    ),
+    click.option(
+        "--minutes",
+        type=click.FloatRange(0, _MAX_MINUTES, min_open=True),
+        metavar="N",
+        help="Run the riskiest drills first, end them after about N minutes of the run, and list what was left. Time"
+        " to spare goes to further pairs of faults.",
     ),
     click.option(
         "--jobs",

@@ -234,6 +234,7 @@ def _live_options(options: VerifyOptions, steps: Sequence[Step], project: Projec
         drills=chosen_drills(options, steps),
         complete=options.complete or bool(options.workloads),
         jobs=options.jobs,
+        minutes=options.minutes,
         shard=None if options.shard is None else ShardChoice.parse(options.shard),
         urls=() if _leaves_out_a_setup(options, steps, project) else project.urls,
         journeys=project.journeys if Step.SURVIVES in steps else (),

@@ -52,7 +52,7 @@ def chosen_drills(options: VerifyOptions, steps: Sequence[Step]) -> tuple[str, .
     """Returns the drills that ``--drills`` names; empty for all."""
     if not options.drills:
         return ()
-    from sim.verify.drills.table import DRILLS  # noqa: PLC0415 - slow to load
+    from sim.verify.drills.table import ALL_DRILLS  # noqa: PLC0415 - slow to load
 
     names = tuple(dict.fromkeys("hang" if name == "pause" else name for name in split_names(*options.drills)))
     if Step.SURVIVES not in steps:
@@ -62,7 +62,7 @@ def chosen_drills(options: VerifyOptions, steps: Sequence[Step]) -> tuple[str, .
             what = "--drills none only tries the journeys."
             raise BadInput(what, next_step="omit other drills, --fix, --against, --shard and --since")
         return names
-    drills = {drill.option: drill for drill in DRILLS}
+    drills = {drill.option: drill for drill in ALL_DRILLS}
     for name in names or ("",):  # an empty value must not select all
         _require_drill(name, drills, options)
     for name in sorted(OF_OLD_CLUSTER.intersection(names)) if not options.against else ():

@@ -22,7 +22,7 @@ from sim.load.journeys.templates import MissingFieldError, Values, filled, value
 from sim.servers.protocols.messaging_protocol import OperationResult
 from sim.support.http_messages import HttpResponse
 from sim.support.log_excerpts import significant_lines
-from sim.support.settings.journeys import PLACEHOLDER, Command, Request, is_generated, texts_in
+from sim.support.settings.journeys import PLACEHOLDER, Command, Request, is_generated, is_time, texts_in
 
 _SETUP_TIMEOUT_S = 30.0
 """An installer takes a while."""
@@ -179,6 +179,19 @@ class JourneySession:
         if journey.read:
             self.read_values[entry_id] = self._values_for(journey.read, occasion, [*answers, answer])
         self.last_answer = answer
+
+    def prepare_read(self, entry_id: str) -> bool:
+        """Lets the ``read`` ask for a write that got no answer. False without a read, or if it needs the answer."""
+        read = self.browser.journey.read
+        if read is None or any(map(is_time, read.placeholders)):
+            return False
+        with self.lock:
+            try:
+                values = self._values_for(read, _Occasion(entry_id, seed=entry_id), self._answers_of_setup())
+            except _StepError:
+                return False
+            self.read_values.setdefault(entry_id, values)
+        return True
 
     def _why_not_carried_out(self, answer: JourneyResponse) -> str:
         journey = self.browser.journey

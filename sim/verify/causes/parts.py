@@ -14,6 +14,7 @@ _OF_ONE_APPLICATION = frozenset(
     | {"container-crashes", "probe-fails", "pod-fails", "warning-persists", "requests-fail", "not-applied"}
     | {"url-fails", "route-fails", "route-not-served", "files-lost", "login-rejected", "server-not-set-up"}
     | {"journey-fails", "journey-loses-writes", "journey-repeats-writes", "journey-writes-stuck"}
+    | {"journey-half-done", "cannot-start-without", "retries-multiply-calls", "outage-outlasts-its-cause"}
     | {"upgrade-does-not-finish", "upgrade-breaks-requests", "upgrade-loses-data"}
     | {"upgrade-repeats-writes", "upgrade-leaves-writes-stuck", "upgrade-leaves-pods-failing"}
     | {"rollback-fails", "rollback-loses-data", "rollback-repeats-writes", "rollback-leaves-writes-stuck"}

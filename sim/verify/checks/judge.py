@@ -36,6 +36,8 @@ from sim.verify.checks.survives.clients.cut_connections import judge_cuts
 from sim.verify.checks.survives.clients.logins import judge_logins
 from sim.verify.checks.survives.clients.readiness import judge_readiness
 from sim.verify.checks.survives.clients.reconnects import judge_reconnects
+from sim.verify.checks.survives.clients.retries import judge_retries
+from sim.verify.checks.survives.clients.starts_without import judge_starts_without
 from sim.verify.checks.survives.cold_start import judge_cold_start
 from sim.verify.checks.survives.copies import join_copies
 from sim.verify.checks.survives.cron_jobs import judge_cron_jobs
@@ -50,8 +52,11 @@ from sim.verify.checks.survives.data.queues import judge_queues
 from sim.verify.checks.survives.data.replica_writes import judge_replica_writes
 from sim.verify.checks.survives.dropped_requests import judge_dropped
 from sim.verify.checks.survives.full_stop import judge_full_stop
+from sim.verify.checks.survives.hangs import judge_hangs
+from sim.verify.checks.survives.journeys.half_done import judge_half_done
 from sim.verify.checks.survives.journeys.judge import has_only_tried_journeys, judge_journeys, judge_trials
 from sim.verify.checks.survives.journeys.sole_stores import with_sole_stores
+from sim.verify.checks.survives.left_turns import judge_left_turns
 from sim.verify.checks.survives.same_shape import judge_with_same_shapes
 from sim.verify.checks.survives.sigterm import judge_stopping
 from sim.verify.checks.survives.upgrade.judge import judge_upgrade
@@ -78,6 +83,9 @@ DRILL_CHECKS: Sequence[Callable[[Sequence[Observation], Inventory], Iterable[Res
     judge_cascades,
     judge_readiness,
     judge_collateral,
+    judge_hangs,
+    judge_starts_without,
+    judge_retries,
     judge_cold_start,
     judge_failover,
     judge_full_stop,
@@ -248,6 +256,8 @@ def _judge_drills_and_same_shapes(
     # These say nothing of another workload of the same shape, which has other accounts and other writes.
     results += judge_logins(drilled, inventory)
     results += judge_journeys(drilled, inventory, all_attempts)
+    results += judge_half_done(drilled, inventory)
+    results += judge_left_turns(drilled, inventory)
     results += judge_open_servers(drilled, inventory)
     results = with_sole_stores(results, drilled, inventory)
     return ranked_by_contents(results, drilled, inventory)

@@ -20,6 +20,7 @@ from sim.verify.events import operations as ops
 from sim.verify.events.drills import TurnEnd
 
 _REPLACING = ("delete", "rollout", "drain")
+_HANGING = ("hang", "freeze")
 DRILLS_OF: Mapping[str, tuple[str, ...]] = {
     "writes-lost": ("delete",),
     "files-lost": _REPLACING,
@@ -31,6 +32,11 @@ DRILLS_OF: Mapping[str, tuple[str, ...]] = {
     "liveness-cascades": ("outage", "hang"),
     "readiness-cascades": ("outage",),
     "collateral-failure": ("outage", "hang"),
+    "hang-not-restarted": ("freeze",),
+    "cannot-start-without": ("outage+delete",),
+    "retries-multiply-calls": ("slow+load",),
+    "outage-outlasts-its-cause": ("slow+load",),
+    "journey-half-done": ("mid-write",),
     "restart-deadlock": ("full-stop",),
     "job-gives-up": ("cold-start",),
     "start-up-deadlock": ("cold-start",),
@@ -97,7 +103,8 @@ class RepeatFinder:
             ]
         names = tuple(dict.fromkeys(self._names[workload] for workload in hit))
         # Only the outage shows which paths do without the server that hangs.
-        drill = "outage,hang" if (result.rule.name, turn.option) == ("collateral-failure", "hang") else turn.option
+        needs_the_outage = result.rule.name == "collateral-failure" and turn.option in _HANGING
+        drill = f"outage,{turn.option}" if needs_the_outage else turn.option
         return Repeat(result.key, Step.SURVIVES, drill=drill or "", workloads=names)
 
     def turns_for(self, result: Result, breadth: Breadth) -> Turns:
@@ -121,7 +128,7 @@ class RepeatFinder:
             others = [turn for turn in turns if turn.part in result.facts.drills or turn.option in usual]
             turns = [first, *others] if breadth is Breadth.ITS_DRILLS else [first]
         pairs = {pair for turn in turns for pair in self._pairs([turn.option or ""], concerned.intersection(turn.hit))}
-        hung = (workload for drill, workload in pairs if drill == "hang")
+        hung = (workload for drill, workload in pairs if drill in _HANGING)
         return frozenset({*pairs, *(("outage", workload) for workload in hung)})  # as for the command that repeats it
 
     def _concerned(self, result: Result) -> tuple[set[str], set[str]]:
@@ -137,11 +144,12 @@ def _most_significant(result: Result, turns: Sequence[TurnEnd], workloads: set[s
     """The turn that has shown the result of these workloads, or else the one that is most likely to."""
     usual = DRILLS_OF.get(result.rule.name, ())
 
-    def rank(turn: TurnEnd) -> tuple[bool, bool, int, bool]:
+    def rank(turn: TurnEnd) -> tuple[bool, bool, bool, int, bool]:
         is_another_drill = turn.part not in result.facts.drills
         misses_the_cause = set(turn.hit).isdisjoint(result.facts.faulted)
         preference = usual.index(turn.option) if turn.option in usual else len(usual)
         misses_the_subject = workloads.isdisjoint(turn.hit)
-        return is_another_drill, misses_the_cause, preference, misses_the_subject
+        depends_on_chance = not turn.facts.aims_at_a_write or is_another_drill or misses_the_subject
+        return is_another_drill, misses_the_cause, depends_on_chance, preference, misses_the_subject
 
     return min(turns, key=rank)

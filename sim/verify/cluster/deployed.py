@@ -89,6 +89,8 @@ class Deployed:
     supplies: Supplies = field(default_factory=Supplies)
     operators: dict[ObjectId, Sequence[Workload]] = field(default_factory=dict)
     """For each workload that an operator has created, the workloads of that operator."""
+    seen_calls: set[tuple[ObjectId, ObjectId]] = field(default_factory=set)
+    """Each client with a workload that it was seen to connect to, whether or not the manifests say so."""
     stopwatch: Stopwatch = field(default_factory=Stopwatch)
     nodes: SharedNodes = field(default_factory=SharedNodes)
     not_updated: Collection[ObjectId] = ()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import AbstractContextManager, ExitStack, nullcontext
 from dataclasses import dataclass, field
 
 from sim.cluster.capabilities import Activity
@@ -15,15 +15,19 @@ from sim.errors import SimError
 from sim.manifests.discover.model import Server, Workload
 from sim.stacks.effects import Effect
 from sim.support.object_id import ObjectId
+from sim.support.settings.objectives import Objective
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.not_ready import NotReadyCause
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.cluster.shared_nodes import NodeUse
 from sim.verify.deployment.placement import fits_on_any_node
+from sim.verify.drills.learned import Learned
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts, Reason
 from sim.verify.observers.clients import Watch
 from sim.verify.observers.http.request_paths import ServicePath
+from sim.verify.observers.journeys.observer import WorkingJourney
+from sim.verify.observers.serving import Serving
 from sim.verify.report.time_spent import RunPhase
 
 _MAX_PARALLEL_TARGETS = 16
@@ -70,6 +74,21 @@ class Attempt:
     """The part of the fault that lasts until the applications have been waited for. It is undone on every way out."""
     watch: Watch | None = None
     """What is sent through the applications. None for a fault by itself, which nothing watches."""
+    journeys: Sequence[WorkingJourney] = ()
+    objectives: Mapping[str, Objective] = field(default_factory=dict)
+    learned: Learned = field(default_factory=Learned)
+
+    @property
+    def working_routes(self) -> Sequence[ServicePath]:
+        """Those that answered well until the fault began."""
+        return self.watch.working if self.watch else ()
+
+    def alone(self) -> AbstractContextManager[object]:
+        """No request and no journey is sent in the background during this block."""
+        return self.watch.silence() if self.watch else nullcontext()
+
+    def serving_since(self, since_s: float) -> Serving:
+        return Serving(self.recorder, self.working_routes, [journey.path for journey in self.journeys], since_s)
 
     @property
     def workloads(self) -> list[Workload]:
@@ -159,6 +178,8 @@ class Drill:
     suits: Callable[[Survey, Workload], bool] = lambda _survey, _workload: True
     skip_reason: Callable[[Survey, Workload], Reason | None] = lambda _survey, _workload: None
     select_targets: Callable[[Survey, Sequence[Workload], Collection[ObjectId]], Sequence[DrillTarget]] = first_pods
+    narrow: Callable[[Learned, Sequence[ServicePath], Sequence[DrillTarget]], list[DrillTarget]] | None = None
+    """Keeps those of a turn's targets on which it can show something, unless the user has named the drill."""
     prepare: Callable[[Attempt], None] | None = None
     """Runs before the ledger begins."""
     inject: Callable[[Attempt], Hits]

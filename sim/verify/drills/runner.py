@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from contextlib import ExitStack
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from sim.cluster.shared.consent import Consent
 from sim.errors import RigError
@@ -21,6 +21,7 @@ from sim.verify.cluster.not_ready import NotReadyCause
 from sim.verify.cluster.recorder import FAULT_BEGINS, Recorder
 from sim.verify.drills.drill import Attempt, Drill, DrillTarget
 from sim.verify.drills.exemptions import effect_on, needs_evidence, reason_to_skip
+from sim.verify.drills.learned import Learned
 from sim.verify.drills.ledgers import Ledgers
 from sim.verify.drills.loads import under_load
 from sim.verify.drills.recovery import DrillRecovery, stays_gone
@@ -29,9 +30,10 @@ from sim.verify.drills.restoration import Restoration
 from sim.verify.drills.survey import Survey, read_pdbs
 from sim.verify.events import operations as ops
 from sim.verify.events.drill_facts import Reason
-from sim.verify.events.drills import DroppedOut, Spared
+from sim.verify.events.drills import DroppedOut, Spared, TurnLeftOut
 from sim.verify.observers import safeguards
 from sim.verify.observers.clients import Clients, Watch
+from sim.verify.observers.journeys.observer import Journeys
 from sim.verify.observers.servers.persistence import ask_servers
 from sim.verify.options import LiveOptions
 from sim.verify.report.time_spent import RunPhase
@@ -86,6 +88,16 @@ def record_skipped(platform: Deployed, drill: Drill, workload: Workload, reason:
     )
 
 
+def record_left_out(
+    platform: Deployed, drill: Drill, targets: Sequence[DrillTarget], *, is_for_time: bool = False
+) -> None:
+    for target in targets:
+        left = TurnLeftOut(
+            target=str(target.workload.id), outcome=Outcome.OK, option=drill.option, is_for_time=is_for_time
+        )
+        platform.recorder.of(ops.SURVIVES).record(left)
+
+
 class UnsteadyError(RigError):
     """An attempt has ended before its fault, since its copy had no steady state."""
 
@@ -102,6 +114,8 @@ class DrillRunner:
     """Those that are still drilled. One that does not recover drops out."""
     restarts: RestartLimit
     options: LiveOptions
+    journeys: Journeys
+    learned: Learned = field(default_factory=Learned)
     restoration: Restoration | None = None
     """None where the workloads cannot be installed anew, or that has been in vain."""
     _has_drilled: bool = False
@@ -126,6 +140,7 @@ class DrillRunner:
         restoration, self.restoration = self.restoration, None
         if restoration is None:
             return
+        self.settle_writes()
         self.platform.stopwatch.begin(RunPhase.STARTING, "the workloads anew")
         self.platform.say(f"installing the workloads anew: {why}")
         self.ledgers.restorations.update(restoration.platform.provided.keys())
@@ -133,6 +148,22 @@ class DrillRunner:
         with self.clients.restoring():
             restoration.reinstall()
         self.restoration, self._has_drilled, self._may_start_over = restoration, False, False
+
+    def settle_writes(self, before: Sequence[Workload] | None = None) -> None:
+        """Gives the writes that a count has not waited for the rest of their time.
+
+        ``before``: only those that a fault of these workloads could remove from their store.
+        """
+        self.journeys.settle(self.platform.recorder.of(ops.SURVIVES), before)
+
+    def worth_drilling(self, drill: Drill, targets: Sequence[DrillTarget]) -> list[DrillTarget]:
+        """The targets without those on which, by what is known now, the drill would show nothing."""
+        if drill.narrow is None or self.options.drills or self.options.turns is not None:
+            return list(targets)
+        kept = drill.narrow(self.learned, self.clients.routes.all, targets)
+        kept_ids = {target.workload.id for target in kept}
+        record_left_out(self.platform, drill, [each for each in targets if each.workload.id not in kept_ids])
+        return kept
 
     def running_targets(self, targets: Sequence[DrillTarget]) -> list[DrillTarget]:
         """Returns the targets that still run, with this copy's workloads: each copy generates its own passwords."""
@@ -182,6 +213,8 @@ class DrillRunner:
     def drill(self, drill: Drill, targets: Sequence[DrillTarget], part: str) -> None:
         """Makes one attempt of the drill, which writes to that part of the history. Raises UnsteadyError."""
         recorder = self.platform.recorder.of(part)
+        if not drill.fills_gaps:
+            self.settle_writes(before=[target.workload for target in targets])
         if self._needs_safeguards:
             self._drill_in_batches(drill, targets, recorder)
         else:
@@ -192,6 +225,9 @@ class DrillRunner:
                 check=lambda: None,
                 routes=self.clients.routes.all,
                 takes_shortcuts=self.survey.own_nodes and not self.options.complete,
+                journeys=self.journeys.working,
+                objectives=self.options.objectives,
+                learned=self.learned,
             )
             self._attempt(drill, attempt)
 

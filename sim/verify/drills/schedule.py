@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import math
 import threading
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 
 from sim.support.object_id import ObjectId
 from sim.verify.drills.drill import Drill, DrillTarget
+from sim.verify.drills.learned import Learned
 from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.event import TrackId
 
@@ -21,6 +23,8 @@ class ScheduledTurn:
     targets: Sequence[DrillTarget]
     drill_group: int
     number: int
+    is_spare: bool = False
+    """It runs only in the time that all others leave."""
 
     def may_run_in(self, track: TrackId) -> bool:
         """A drain is planned by where the first copy's pods are."""
@@ -57,6 +61,8 @@ class Schedule:
     turns: list[ScheduledTurn] = field(default_factory=list)
     """All but those that had no target left."""
     done: list[ScheduledTurn] = field(default_factory=list)
+    learned: Learned = field(default_factory=Learned)
+    time_left_s: Callable[[], float] = lambda: math.inf
     _taken: set[ScheduledTurn] = field(default_factory=set)
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
@@ -65,15 +71,29 @@ class Schedule:
             self.turns += turns
 
     def waiting(self) -> list[ScheduledTurn]:
+        """Those that there is still time for."""
         with self._lock:
-            return [turn for turn in self.turns if turn not in self._taken]
+            return self._waiting()
 
-    def take(self, track: TrackId) -> ScheduledTurn | None:
-        """Returns the next turn. While pods restart elsewhere, a further copy gets one that mostly waits."""
+    def _waiting(self) -> list[ScheduledTurn]:
+        """The first turn runs in any case: a run without a drill would show nothing."""
+        left_s = self.time_left_s() if self._taken.intersection(self.turns) else math.inf
+        return [turn for turn in self.turns if turn not in self._taken and turn.drill.usual_turn_s <= left_s]
+
+    def left_for_time(self) -> list[ScheduledTurn]:
         with self._lock:
-            candidates = [turn for turn in self.turns if turn not in self._taken and turn.may_run_in(track)]
+            return [turn for turn in self.turns if turn not in self._taken and not turn.is_spare]
+
+    def take(self, track: TrackId, *, has_a_gap: bool = False) -> ScheduledTurn | None:
+        """Returns the next turn. A track that ``has_a_gap`` gets one that leaves its targets as they were.
+
+        So does a further copy while pods restart elsewhere. A time budget has its own order.
+        """
+        with self._lock:
+            candidates = [turn for turn in self._waiting() if turn.may_run_in(track)]
             running = self._taken.intersection(self.turns).difference(self.done)
-            if track.copy != FIRST_COPY and any(turn.drill.restarts_targets for turn in running):
+            others_restart = track.copy != FIRST_COPY and any(turn.drill.restarts_targets for turn in running)
+            if (has_a_gap or others_restart) and math.isinf(self.time_left_s()):
                 candidates.sort(key=lambda turn: not turn.drill.fills_gaps)
             self._taken.update(candidates[:1])
             return next(iter(candidates), None)

@@ -12,7 +12,7 @@ from dataclasses import replace
 from sim.support.object_id import ObjectId
 from sim.support.shard_choice import ShardChoice
 from sim.verify.drills.drill import Drill
-from sim.verify.drills.faults import cut, delete, drain
+from sim.verify.drills.faults import cut, delete, drain, outage, pairs
 from sim.verify.drills.plan import Planned, turns_of
 
 _OTHER_STEPS_S = 20
@@ -39,5 +39,12 @@ def plan_of_shard(planned: Sequence[Planned], apart: Collection[ObjectId], shard
 
 
 def _bundle_of(drill: Drill) -> str:
-    """The deletion hits whatever the drain has not replaced, so both need the same placement."""
+    """The deletion hits whatever the drain has not replaced, so both need the same placement.
+
+    The drills on lasting connections have the same targets, and the pair needs what the outage shows.
+    """
+    if drill.facts.cuts_connections:
+        return cut.DRILL.option
+    if drill is pairs.DRILL:
+        return outage.DRILL.option
     return drain.DRILL.option if drill is delete.DRILL else drill.option

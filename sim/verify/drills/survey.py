@@ -78,8 +78,8 @@ class Survey:
     """The stores that only a journey's ``read`` can check, recognised or not."""
     config_maps: Sequence[Object] = ()
     """The workloads' ConfigMaps as the user's cluster has them."""
-    with_lasting_connections: Collection[ObjectId] = ()
-    """The applications that keep one open to a peer without a ledger."""
+    lasting_peers: Mapping[ObjectId, Collection[str]] = field(default_factory=dict)
+    """The applications that keep a connection open to peers without a ledger, with those."""
 
     @property
     def left_out(self) -> Mapping[Work, str]:

@@ -61,12 +61,14 @@ class Track:
         """Returns when no turn is left for it. After an error, its turn is on the schedule again."""
         if self._recorder.copy != FIRST_COPY:
             self._help()
+            self.runner.settle_writes()
             return
         if self.schedule.has_copies:
             try:
                 self._lead()
             finally:  # the other groups would wait for copies that this one's turns seem to call for
                 self.schedule.may_get_copies = False
+            self.runner.settle_writes()
             self.runner.running += self._late
             self._confirm()
         self._work_alone()
@@ -77,7 +79,7 @@ class Track:
         while math.isinf(self.trust.until_s) and self._has_turns():
             self._repair()
             is_whole = len(runner.running) == workloads and not runner.clients.why_unsteady()
-            if not (is_whole or runner.restoration) or (turn := self.schedule.take(self._recorder.track)) is None:
+            if not (is_whole or runner.restoration) or (turn := self._take()) is None:
                 return
             self._run_beside_others(turn)
 
@@ -87,11 +89,16 @@ class Track:
         while schedule.further_copies or (schedule.may_get_copies and not self._late):
             if not self._late and self._has_turns():
                 self._repair()
-            if not self._late and (turn := schedule.take(self._recorder.track)):
+            if not self._late and (turn := self._take()):
                 self._run_beside_others(turn)
             else:
+                self.runner.settle_writes()
                 platform.stopwatch.begin(RunPhase.QUEUED, "the other copies")
                 self._recorder.clock.sleep_s(_POLL_S)
+
+    def _take(self) -> ScheduledTurn | None:
+        """While writes may still arrive, a fault that destroys nothing fills the time."""
+        return self.schedule.take(self._recorder.track, has_a_gap=self.runner.journeys.has_pending_writes)
 
     def _has_turns(self) -> bool:
         return any(turn.may_run_in(self._recorder.track) for turn in self.schedule.waiting())
@@ -180,10 +187,10 @@ class Track:
             turn = turns[doubt.attempt.turn]
             self.runner.wait_until_ready(_BEFORE_NEXT)
             self._repair()
-            targets = self.runner.running_targets(turn.targets)
-            if len(targets) < len(turn.targets):
+            if len(self.runner.running_targets(turn.targets)) < len(turn.targets):
                 del turns[turn.number]
                 continue
+            targets = self.runner.running_targets(self.runner.worth_drilling(turn.drill, turn.targets))
             number = doubt.attempt.number + 1
             platform.note(
                 f"{turn.drill.name} was repeated alone (attempt {number}), to decide {doubt.result.rule.name}"
@@ -191,12 +198,13 @@ class Track:
             self.runner.forget_failures_of(doubt.result.subject)
             with self.attempts.recorded(turn.drill.name, turn.number, number) as part:
                 self._drill_and_settle(turn, targets, part)
+            self.runner.settle_writes()
             self.after_turn()
 
     def _work_alone(self) -> None:
         """The history numbers the turns as they were planned. The progress counts those that run, so it has no gaps."""
         schedule = self.schedule
-        while turn := schedule.take(self._recorder.track):
+        while turn := self._take():
             targets = self._wanted_targets(turn, repairs=True)
             if not targets:
                 schedule.skip(turn)
@@ -207,6 +215,7 @@ class Track:
             self.attempts.run_until_decided(turn.drill.name, turn.number, drill, is_as_before)
             self._finish(turn)
         self.runner.wait_until_ready("after the drills")
+        self.runner.settle_writes()
         if self.is_needed_afterwards:
             self._repair()
 
@@ -219,6 +228,7 @@ class Track:
         self.runner.wait_until_ready(_BEFORE_NEXT)
         losses = self.schedule.losses_before(turn)
         targets = [target for target in turn.targets if target.workload.id not in losses.dropped_out]
+        targets = self.runner.worth_drilling(turn.drill, targets)
         if repairs and targets:
             self._repair()
         return self.runner.still_wanted(turn.drill, targets, lost_elsewhere=losses.lost_with_its_pod)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from enum import StrEnum
 
 from sim.servers.discovered.usage_access import Contents
 from sim.verify.events import operations as ops
@@ -70,9 +71,16 @@ class ContentsRead(Event):
     contents: Contents
 
 
+class Severance(StrEnum):
+    RESET = "reset"
+    SILENT = "silent"
+    REFUSED = "refused"
+    """They were reset, and new ones were refused for a while."""
+
+
 @dataclass(frozen=True, kw_only=True)
 class ConnectionCut(Event):
-    """A program's connections to one peer, which kept receiving data until sim cut or silenced them.
+    """A program's connections to one peer, which kept receiving data until sim severed them.
 
     OK if they returned; FAILED if they did only after a restart; UNSURE if not even then.
     """
@@ -81,7 +89,7 @@ class ConnectionCut(Event):
 
     peer: str
     waited_s: float
-    is_silent: bool = False
+    how: Severance = Severance.RESET
     message: str = ""
     """The work that stopped, and that the restart brought back."""
     log: str = ""

@@ -36,6 +36,8 @@ class DrillFacts:
     """Its targets are the clients, and nothing happens to their peers."""
     silences_connections: bool = False
     """With ``cuts_connections``: the clients hear nothing of that."""
+    aims_at_a_write: bool = False
+    """It hits its target while that has a write in hand, and no other."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,6 +3,7 @@
 DRAINED, EVICTED = "node drained", "pods evicted"
 """The drain on sim's own cluster, and on the user's. The first is also the aspect of a drain that was not tried."""
 DELETED = "pod deleted"
+FREEZE = "freeze"
 FULL_STOP = "full stop"
 HANG = "hang"
 PARTITION = "partition"

@@ -163,6 +163,39 @@ class Held(Event):
     """Each client → its containers whose probe had only succeeded, so that the fault has ended before that time."""
 
 
+class ProbeReaction(StrEnum):
+    ABSENT = "absent"
+    FAILS = "fails"
+    SUCCEEDS = "succeeds"
+    UNSEEN = "unseen"
+    """It has not run, or not for long enough to tell."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Frozen(Event):
+    """What the probes of an application's container did while its processes were stopped."""
+
+    op = ops.FROZEN
+
+    container: str
+    held_s: float
+    liveness: ProbeReaction
+    readiness: ProbeReaction
+    acts_after_s: float
+    """The longest time until its liveness probe has it restarted."""
+    wanted: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class TurnLeftOut(Event):
+    """A workload on which a planned drill did not run: it would have shown nothing, or there was no time."""
+
+    op = ops.TURN_LEFT_OUT
+
+    option: str
+    is_for_time: bool
+
+
 @dataclass(frozen=True, kw_only=True)
 class HeldBack(Event):
     """What a StatefulSet that did not start again was waiting for."""

@@ -106,5 +106,40 @@ class JourneyCounted(Event):
     idleness: Idleness | None = None
     """Of the workers among those that were hit."""
     waited_s: float = 0.0
+    due_s: float = 0.0
+    """If sim has not waited for the missing writes: the time of the history until which they may still arrive."""
     message: str = ""
     """Why the writes could not be counted. If it is OK: why their backlog could not, before the fault."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class JourneyRecounted(Event):
+    """The writes that earlier counts have not waited for, once they have had their time."""
+
+    op = ops.JOURNEY_RECOUNT
+
+    tallies: tuple[Tally, ...]
+
+
+@dataclass(frozen=True, kw_only=True)
+class WriteAimedAt(Event):
+    """OK if sim has held that write's request to the ``server``, or the answer, and has killed the ``sender``."""
+
+    op = ops.WRITE_AIMED_AT
+
+    id: str
+    sender: str
+    server: str
+    holds_answer: bool
+    was_acknowledged: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class UnansweredWriteFound(Event):
+    """Where such a write is that was not acknowledged. OK if everywhere or nowhere; UNSURE with only one place."""
+
+    op = ops.UNANSWERED_WRITE
+
+    id: str
+    present: tuple[str, ...]
+    absent: tuple[str, ...]

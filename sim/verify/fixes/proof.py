@@ -352,9 +352,11 @@ def _describe_error(error: Result) -> str:
 
 def _drill_options() -> dict[str, str]:
     """The name for ``--drills`` of each drill, by the aspect of its results. A drill's substitute has the same."""
-    from sim.verify.drills.table import DRILLS  # noqa: PLC0415 - slow to load
+    from sim.verify.drills.table import ALL_DRILLS  # noqa: PLC0415 - slow to load
 
-    return {variant.name: drill.option for drill in DRILLS for variant in (drill, drill.without_own_nodes) if variant}
+    return {
+        variant.name: drill.option for drill in ALL_DRILLS for variant in (drill, drill.without_own_nodes) if variant
+    }
 
 
 def _kept(candidates: Sequence[Candidate]) -> list[Candidate]:

@@ -44,7 +44,7 @@ Needs = Mapping[ObjectId, Collection[ObjectId]]
 
 
 def needs_of(platform: Deployed) -> Needs:
-    """The workloads that each program connects to.
+    """The workloads that each program names, or was seen to connect to.
 
     A server that no program names is taken to serve its namespace: its host may be set in their images.
     """
@@ -60,7 +60,8 @@ def needs_of(platform: Deployed) -> Needs:
 
     def needed_by(program: Workload) -> list[ObjectId]:
         likely = {server_id for server_id in unnamed if may_serve(server_id, program.id)}
-        return sorted((named_by[program.id] | likely) & (long_running - {program.id}))
+        seen = {server_id for client_id, server_id in platform.seen_calls if client_id == program.id}
+        return sorted((named_by[program.id] | likely | seen) & (long_running - {program.id}))
 
     return {program.id: needed_by(program) for program in programs}
 

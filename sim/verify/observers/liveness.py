@@ -8,13 +8,15 @@ from dataclasses import dataclass, field
 
 from sim.cluster.resources import NODES, Object, uid_of
 from sim.errors import SimError
+from sim.manifests.discover.probes import LIVENESS, READINESS
 from sim.servers.exposition import samples
 from sim.support.object_id import ObjectId
 from sim.verify.cluster.deployed import Deployed
 
 _COUNTER = "prober_probe_total"
-_Counts = Counter[tuple[str, str, bool]]
-"""By a pod's UID, its container, and whether the probe has succeeded."""
+_PROBES = {"Liveness": LIVENESS, "Readiness": READINESS}
+ProbeCounts = Counter[tuple[str, str, str, bool]]
+"""By the probe's key in the spec, a pod's UID, its container, and whether the probe has succeeded."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -37,7 +39,7 @@ class LivenessWatch:
 
     platform: Deployed
     probes: Sequence[LivenessProbe]
-    _at_first: _Counts | None = None
+    _at_first: ProbeCounts | None = None
     _passing: list[LivenessProbe] = field(default_factory=list)
 
     def start(self) -> None:
@@ -63,24 +65,27 @@ class LivenessWatch:
             containers[str(probe.client)].append(probe.container)
         return {client: tuple(names) for client, names in containers.items()}
 
-    def _read_counters(self, probes: Iterable[LivenessProbe]) -> _Counts | None:
-        """None if a kubelet does not answer."""
-        counts: _Counts = Counter()
-        for node in {pod["spec"]["nodeName"] for probe in probes for pod in probe.pods}:
-            try:
-                page = self.platform.cluster.api.request("GET", NODES.path("", node, "proxy/metrics/probes")).text
-            except SimError:
-                return None
-            for sample in samples(page, _COUNTER):
-                labels = sample.labels
-                if labels["probe_type"] == "Liveness":
-                    counts[labels["pod_uid"], labels["container"], labels["result"] == "successful"] += int(
-                        sample.value
-                    )
-        return counts
+    def _read_counters(self, probes: Iterable[LivenessProbe]) -> ProbeCounts | None:
+        return read_probe_counts(self.platform, [pod for probe in probes for pod in probe.pods])
 
 
-def _has_only_succeeded(probe: LivenessProbe, counts: _Counts) -> bool:
+def read_probe_counts(platform: Deployed, pods: Iterable[Object]) -> ProbeCounts | None:
+    """Those of the nodes of these pods. None if a kubelet does not answer."""
+    counts: ProbeCounts = Counter()
+    for node in {pod["spec"]["nodeName"] for pod in pods}:
+        try:
+            page = platform.cluster.api.request("GET", NODES.path("", node, "proxy/metrics/probes")).text
+        except SimError:
+            return None
+        for sample in samples(page, _COUNTER):
+            labels = sample.labels
+            if probe := _PROBES.get(labels["probe_type"]):
+                has_succeeded = labels["result"] == "successful"
+                counts[probe, labels["pod_uid"], labels["container"], has_succeeded] += int(sample.value)
+    return counts
+
+
+def _has_only_succeeded(probe: LivenessProbe, counts: ProbeCounts) -> bool:
     uids = list(map(uid_of, probe.pods))
-    has_failed = any(counts[uid, probe.container, False] for uid in uids)
-    return bool(uids) and not has_failed and all(counts[uid, probe.container, True] for uid in uids)
+    has_failed = any(counts[LIVENESS, uid, probe.container, False] for uid in uids)
+    return bool(uids) and not has_failed and all(counts[LIVENESS, uid, probe.container, True] for uid in uids)

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from itertools import product
 from typing import NamedTuple
 
 from sim.cluster.inspection.pod_status import has_ended
@@ -61,6 +63,28 @@ def peers_since(platform: Deployed, earlier: Collection[Socket]) -> Iterator[set
     closed = {socket for socket in earlier if not socket.is_open}
     for socket in list_sockets(platform).union(earlier) - closed:
         yield {socket.owner, *behind.get(address_and_port(socket.peer)[0], ())}
+
+
+def calls_since(platform: Deployed, earlier: Collection[Socket]) -> set[tuple[ObjectId, ObjectId]]:
+    """The client and the server of each connection to a Service's port, as for :func:`peers_since`. Raises RigError."""
+    # A pod in its node's network has the sockets and the address of that node.
+    workloads = [workload for workload in platform.workloads if not workload.spec.get("hostNetwork")]
+    pods = {pod["status"]["podIP"]: workload.id for workload in workloads for pod in platform.view.ready_pods(workload)}
+    listening: dict[tuple[str, str], set[ObjectId]] = defaultdict(set)
+    for service in platform.inventory.services:
+        for workload, port in product(service.workloads, service.ports):
+            listening[platform.view.address_of(service), str(port.number)].add(workload.id)
+            for address in (address for address, owner in pods.items() if owner == workload.id):
+                listening[address, str(port.target_in(workload))].add(workload.id)
+    closed = {socket for socket in earlier if not socket.is_open}
+    calls: set[tuple[ObjectId, ObjectId]] = set()
+    for socket in list_sockets(platform).union(earlier) - closed:
+        local, peer = address_and_port(socket.local), address_and_port(socket.peer)
+        # Only the end that has closed first keeps a socket.
+        for client, server in ((local, peer), (peer, local)) if not socket.is_connecting else ():
+            if client[0] in pods:
+                calls.update((pods[client[0]], server_id) for server_id in listening.get(server, ()))
+    return calls
 
 
 def unanswering_peers(platform: Deployed, client: Workload) -> list[ObjectId]:

@@ -24,7 +24,7 @@ OF_CONNECTIONS = frozenset(
 """Rules that probing the connections between pods decides."""
 OF_CLIENTS = frozenset(
     {"liveness-cascades", "readiness-cascades", "does-not-reconnect", "start-up-deadlock", "job-gives-up"}
-    | {"collateral-failure"}
+    | {"collateral-failure", "cannot-start-without", "retries-multiply-calls", "outage-outlasts-its-cause"}
 )
 """Rules about a program that a fault of its dependency measures."""
 _IF_NOTHING_RAN = frozenset({"does-not-start", "does-not-recover", "server-too-slow"})

@@ -290,6 +290,7 @@ def _site_like(first: DrillSite, platform: Deployed, resources: ExitStack) -> Dr
     journeys = Journeys(platform, resources, consent=None)
     _require_none([f"Journey {name}" for name in journeys.try_like(first.journeys, recorder)], "did not work")
 
+    platform.seen_calls.update(first.platform.seen_calls)
     survey = survey_for_drills(platform, None, running, journeys.paths)
     written = [workload for workload in running if workload.id in first.ledgers.usable]
     servers = list(filter(None, map(survey.server_of, written)))

@@ -11,6 +11,7 @@ from sim.cluster.shared.consent import Consent
 from sim.history import Outcome, only
 from sim.manifests.discover.model import Workload
 from sim.result import Step
+from sim.support.object_id import ObjectId
 from sim.verify.checks.unconfirmed import Unconfirmed, unconfirmed_turns
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.pod_sources import config_maps_of
@@ -75,8 +76,10 @@ def survey_for_drills(
 
 def with_connections(survey: Survey, platform: Deployed) -> Survey:
     """Adds the programs with lasting connections. Raises SimError."""
-    connections = LastingConnections(platform).after_start()
-    return replace(survey, with_lasting_connections={connection.program for connection in connections})
+    peers: dict[ObjectId, set[str]] = {}
+    for connection in LastingConnections(platform).after_start():
+        peers.setdefault(connection.program, set()).add(connection.peer)
+    return replace(survey, lasting_peers=peers)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -117,7 +120,8 @@ class DrillSite:
             return
         group.stopwatch.begin(RunPhase.CHECKING, "the servers' clients")
         routes = self.routes.leading_to(group.workloads)
-        with observing(group, self.survey.needs, routes, self.journeys.hand_over_to(group)) as clients:
+        journeys = self.journeys.hand_over_to(group)
+        with observing(group, self.survey.needs, routes, journeys) as clients:
             clients.reconnecting.stuck = self.schedule.do_not_reconnect
             running = [workload for workload in self.running if workload.id in group.provided]
             runner = DrillRunner(
@@ -125,6 +129,8 @@ class DrillSite:
                 survey=self.survey,
                 ledgers=self.ledgers,
                 clients=clients,
+                journeys=journeys,
+                learned=self.schedule.learned,
                 restarts=self.restarts,
                 running=running,
                 restoration=self._restoration_of(group, running),

@@ -2,25 +2,28 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 
 from sim.cluster.capabilities import Activity
 from sim.cluster.drilled import Work
+from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
 from sim.manifests.discover.volumes import node_bound_volume
 from sim.manifests.discover.workload_names import shortest_name
 from sim.result import Step
 from sim.support.object_id import ObjectId
-from sim.support.wording import listed
+from sim.support.wording import listed, some
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.missing import record_missing
 from sim.verify.cluster.recorder import outcome_of
 from sim.verify.context import Verification
 from sim.verify.deployment.deploy import deployed
 from sim.verify.drills.drill import Drill
+from sim.verify.drills.faults import pairs
 from sim.verify.drills.groups import Grouping, Members
 from sim.verify.drills.ledgers import keeping_ledgers
 from sim.verify.drills.plan import (
@@ -34,20 +37,23 @@ from sim.verify.drills.plan import (
     with_evidence,
 )
 from sim.verify.drills.restart_limit import RestartLimit
-from sim.verify.drills.runner import record_skipped, with_answers
+from sim.verify.drills.runner import record_left_out, record_skipped, with_answers
 from sim.verify.drills.schedule import Schedule, ScheduledTurn
 from sim.verify.drills.shapes import representatives
 from sim.verify.drills.shards import plan_of_shard
 from sim.verify.drills.side_by_side import TrackProgress, run_side_by_side
 from sim.verify.drills.survey import Survey
 from sim.verify.drills.table import chosen_drills, permissions_of
+from sim.verify.drills.time_budget import by_risk, drawn_pairs
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import DrillsPlanned, DrillSubject
 from sim.verify.observers import safeguards
 from sim.verify.observers.availability import answering_port
 from sim.verify.observers.clients import explore
+from sim.verify.observers.http.http_requests import ask_services
 from sim.verify.observers.journeys.observer import Journeys
 from sim.verify.observers.journeys.path import paths_of
+from sim.verify.observers.sockets import calls_since, list_sockets
 from sim.verify.options import NO_DRILLS, LiveOptions
 from sim.verify.report.time_spent import RunPhase
 from sim.verify.steps.account import working_journeys, working_routes
@@ -76,15 +82,50 @@ def survives(context: Verification) -> None:
     grouping = Grouping.as_one(platform) if options.complete else Grouping.predict(platform)
     progress = TrackProgress(Schedule(), context.say, partial(tell_between_drills, context))
     with further_copies(context, _copies_wanted(context, running, grouping), progress) as copies:
-        journeys = context.once(working_journeys)
+        with _noting_calls(context):
+            journeys = context.once(working_journeys)
         if options.journeys:
             tell_so_far(Step.SURVIVES, context)
         copies.start_side_work()
         with _prepared_for_drills(context, running, journeys, grouping, progress.schedule) as site:
             if site:
                 _run_tracks(site, copies, progress)
+                _record_what_is_left(platform, progress.schedule)
                 platform.stopwatch.begin(RunPhase.CHECKING, "the drills' results")
         copies.await_side_work()
+
+
+@contextmanager
+def _noting_calls(context: Verification) -> Iterator[None]:
+    """Notes who connects to whom during the block, and for one request of each path after it.
+
+    An image may have a host that no manifest names. Not for a shard: another machine might plan other drills.
+    """
+    platform, earlier = context.once(deployed), None
+    if platform.cluster.capabilities.controls_nodes and context.options.shard is None:
+        with suppress(RigError):  # the manifests still say whom each needs
+            earlier = list_sockets(platform)
+    yield
+    if earlier is not None:
+        with suppress(RigError):
+            ask_services(platform, context.once(working_routes).all)
+            platform.seen_calls.update(calls_since(platform, earlier))
+
+
+def _record_what_is_left(platform: Deployed, schedule: Schedule) -> None:
+    if math.isinf(schedule.time_left_s()):
+        return
+    left = schedule.left_for_time()
+    for turn in left:
+        record_left_out(platform, turn.drill, turn.targets, is_for_time=True)
+    if left:
+        platform.note(f"--minutes left no time for {', '.join(dict.fromkeys(map(_described, left)))}")
+    if drawn := [turn for turn in schedule.done if turn.is_spare]:
+        platform.note(f"with time to spare, sim also ran {', '.join(map(_described, drawn))}")
+
+
+def _described(turn: ScheduledTurn) -> str:
+    return f"{turn.drill.option} ({some([target.workload.name for target in turn.targets])})"
 
 
 def _allowed_drills(options: LiveOptions) -> list[Drill]:
@@ -142,7 +183,12 @@ def _prepared_for_drills(
         record_missing(platform)  # while the pods that have asked are still there
         explore(platform, recorder, options, survey.needs)
         groups = _numbered(grouping.observed(path.workloads for path in journeys.paths))
-        schedule.add(_turns(platform, planned, groups))
+        if options.minutes is None:
+            schedule.add(_turns(platform, planned, groups))
+        else:
+            further = [] if options.drills else _plan(context, platform, survey, pairs.FURTHER, running)[0]
+            schedule.add(_turns_by_risk(context, planned, further, groups))
+            schedule.time_left_s = partial(_time_left_s, context, options.minutes)
         yield DrillSite(
             context=context,
             schedule=schedule,
@@ -197,6 +243,25 @@ def _turns(platform: Deployed, planned: Sequence[Planned], groups: Mapping[int, 
         for number, (drill, targets) in enumerate(group_turns, 1):
             turns.append(ScheduledTurn(drill, targets, group, number))
     return turns
+
+
+def _turns_by_risk(
+    context: Verification, planned: Sequence[Planned], further: Sequence[Planned], groups: Mapping[int, Members]
+) -> list[ScheduledTurn]:
+    """As :func:`_turns`, but the riskiest first, and then the ``further`` pairs."""
+    platform = context.once(deployed)
+    changed = {*context.hooks.changed_workloads(platform), *(context.scope.changed if context.scope else ())}
+    turns = []
+    for group, members in groups.items():
+        usual = by_risk(turns_of(plan_for(members, planned), _replicated_programs(platform)), changed)
+        spare = drawn_pairs(plan_for(members, further), context.options.seed)
+        for number, (drill, targets) in enumerate([*usual, *spare], 1):
+            turns.append(ScheduledTurn(drill, targets, group, number, is_spare=number > len(usual)))
+    return turns
+
+
+def _time_left_s(context: Verification, minutes: float) -> float:
+    return minutes * 60 - context.state.stopwatch.elapsed_s()
 
 
 def _replicated_programs(platform: Deployed) -> set[ObjectId]:

@@ -110,6 +110,7 @@ class Comparison:
             hooks,
             predict_upgrade=self.upgrade.predictions,
             on_started=self.upgrade.measure_new_version,
+            changed_workloads=self.upgrade.changed_workloads,
             beside_drills=self._beside_drills,
             after_last_step=self.upgrade.run_control,
         )

@@ -82,6 +82,14 @@ class Upgrade:
             changed = _changed_workloads(self.old, self.new, platform)
             self._run(lambda: self._note_costs(measure_costs(platform, self.new.options, changed)), self._attempt)
 
+    def changed_workloads(self, platform: Deployed) -> set[ObjectId]:
+        """Those that are new, or that have another manifest, program or setting."""
+        if self.old is None:
+            return set()
+        old, new = self.old.inventory.objects, self.new.inventory.objects
+        edited = {workload.id for workload in platform.workloads if old.get(workload.id) != new.get(workload.id)}
+        return edited | _changed_workloads(self.old, self.new, platform)
+
     def _note_costs(self, costs: Costs) -> None:
         self._new_costs = costs
 

@@ -20,8 +20,8 @@ def _in_namespace(namespace: str, objects: list[Object]) -> list[Object]:
     return [each | {"metadata": each["metadata"] | {"namespace": namespace}} for each in (code, *objects)]
 
 
-def shop_with_worker(namespace: str, defect: str) -> list[Object]:
-    uses = {"REDIS_HOST": "cache"}
+def shop_with_worker(namespace: str, defect: str, *, job_s: float = 0.0) -> list[Object]:
+    uses = {"REDIS_HOST": "cache"} | ({"JOB_S": str(job_s)} if job_s else {})
     return _in_namespace(namespace, [*redis(), *_program("web", defect, uses), *_program("worker", defect, uses)])
 
 

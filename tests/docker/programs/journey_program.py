@@ -16,7 +16,7 @@ import redis
 
 DEFECT = os.environ["DEFECT"]
 QUEUE = os.environ.get("REDIS_HOST")
-JOB_S = 0.15
+JOB_S = float(os.environ.get("JOB_S", "0.15"))
 _HAS_FAILED = threading.Event()
 _ENQUEUE_KEY = """local key = redis.call('INCR', 'last')
 redis.call('HSET', 'notes', key, ARGV[1]) redis.call('SADD', 'all', key) return redis.call('RPUSH', 'jobs', key)"""
@@ -37,6 +37,10 @@ def _enqueue(note: str) -> int:
             raise redis.ConnectionError  # as a client that stays closed does
         if DEFECT.startswith("by-key"):
             return _redis().eval(_ENQUEUE_KEY, 0, note)
+        if DEFECT == "stores-then-publishes":
+            _redis().rpush("placed", note)
+        elif DEFECT == "has-an-outbox":
+            return _redis().pipeline().rpush("placed", note).rpush("outbox", note).execute()[0]
         return _redis().rpush("jobs", note)
     except redis.RedisError:
         _HAS_FAILED.set()
@@ -112,6 +116,8 @@ def worker() -> None:
         try:
             if DEFECT == "pauses-for-good" and _HAS_FAILED.is_set():
                 queue.set("paused", 1)  # so no restart helps
+            if DEFECT == "has-an-outbox":
+                queue.lmove("outbox", "jobs")
             _do_a_job(queue)
         except redis.RedisError as error:
             if isinstance(error, redis.ConnectionError):

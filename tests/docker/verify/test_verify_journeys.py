@@ -42,6 +42,30 @@ def test_orders_that_are_lost_or_done_twice(tmp_path: Path) -> None:
     assert passed["Deployment lasting/web"]["evidence"][0].endswith("table orders in /data/shop.db of web")
 
 
+@pytest.mark.recorded
+def test_a_kill_in_the_middle_of_a_write_finds_what_a_sample_in_time_would_miss(tmp_path: Path) -> None:
+    defects = {
+        "early": "takes-jobs-early",
+        "twice": "is-not-idempotent",
+        "halved": "stores-then-publishes",
+        "healthy": "has-an-outbox",
+    }
+    objects = [each for name, defect in defects.items() for each in shop_with_worker(name, defect, job_s=0.005)]
+
+    results = verify(tmp_path, objects, [journey_in(name, reads=False) for name in defects], "--drills", "mid-write")
+    keep_run("mid-write", tmp_path / "reports/verify/latest")
+
+    assert not_passed(results) == {
+        ("journey-loses-writes", "Deployment early/worker"),
+        ("journey-repeats-writes", "Deployment twice/worker"),
+        ("journey-half-done", "Deployment halved/web"),
+        # Their writes come to rest in one place.
+        ("journey-half-done", "Deployment early/web"),
+        ("journey-half-done", "Deployment twice/web"),
+    }
+    assert sum(result["status"] == "FAIL" for result in results) == 3
+
+
 def test_a_web_server_that_answers_gets_but_takes_no_more_orders(tmp_path: Path) -> None:
     objects = [*shop_with_worker("stuck", "gives-up"), *shop_with_worker("healthy", "")]
     journeys = [journey_in(name, reads=False) for name in ("stuck", "healthy")]

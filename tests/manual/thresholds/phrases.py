@@ -60,7 +60,7 @@ _DRILL_METHOD = (
     f"During {power_loss._WRITES_PER_S:g} writes a second",
     f"up to {holding._MARGIN_S:g} s longer than the clients' liveness",
     f"tolerate, and at most {holding._MAX_FAULT_DURATION_S:g} s",
-    f"lasts at least {holding._MIN_FAULT_DURATION_S:g} s, and a hang {hang._MIN_DURATION_S:g} s",
+    f"lasts at least {holding.MIN_FAULT_DURATION_S:g} s, and a hang {hang.MIN_DURATION_S:g} s",
     f"still fails {reconnection.RECONNECT_TIMEOUT_S:g} s later",
     f"follows {loads._FULL_BASELINE_ANSWERS} good answers",
     f"later ones only {loads._SHORT_BASELINE_ANSWERS}",
@@ -79,7 +79,7 @@ _JOURNEY_COUNTING = (
     f"and {settling._SAMPLED_READS} earlier ones, and up to {settling._MAX_READS} if",
     f"waits up to {backlog._TIMEOUT_S:g} s for a backlog",
     f"acknowledged within {reconnection.RECONNECT_TIMEOUT_S:g} s",
-    f"Lost after {settling._LOSS_TIMEOUT_S:g} s",
+    f"Lost after {settling.LOSS_TIMEOUT_S:g} s",
     f"Set aside: a warning after {settling._REDELIVERY_TIMEOUT_S:g} s",
     f"Stuck after {settling._STUCK_TIMEOUT_S:g} s",
 )

@@ -13,7 +13,10 @@ from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.drills import AttemptEnd, DrillsPlanned
 from sim.verify.events.event import copy_of
 
-_AROUND_DRILLS = frozenset({ATTEMPT_MARK, ops.DROPPED_OUT, ops.POD, ops.JOURNEY_WRITE})
+_AROUND_DRILLS = frozenset(
+    {ATTEMPT_MARK, ops.DROPPED_OUT, ops.POD, ops.TURN_LEFT_OUT}
+    | {ops.JOURNEY_WRITE, ops.JOURNEY_RECOUNT, ops.UNANSWERED_WRITE}
+)
 """What a further copy adds to step 5's own part. The rest of that part repeats what the first copy has shown."""
 
 

@@ -20,7 +20,7 @@ from sim.verify.checks.survives.drain import eviction_refused
 from sim.verify.checks.survives.drill_runs import DrillRun
 from sim.verify.events import operations as ops
 from sim.verify.events.common import NotReady
-from sim.verify.events.drills import DrillSubject, DroppedOut, Healing
+from sim.verify.events.drills import DrillSubject, DroppedOut, Healing, TurnLeftOut
 from sim.verify.events.start import Start
 
 NO_RETURN = Rule(
@@ -84,13 +84,17 @@ def judge_dropouts(history: Sequence[Observation], subjects: Subjects) -> Iterat
 
 def judge_not_disrupted(workload: DrillSubject, history: Sequence[Observation], subjects: Subjects) -> Result:
     """The UNKNOWN of a workload that did not run, or had no drill."""
+    left_out = TurnLeftOut.all_in(history)
     lacks_an_operator = any(start.operators_object for start in Start.all_in(history))
     details: Details = {"place": subjects.place(workload.target)}
     if lacks_an_operator:
         details["not_checked"] = NotChecked.REPORTED_ELSEWHERE
     if not workload.is_ok:
         why = "it was not running"
-    elif workload.no_drill:
+    elif any(left.is_for_time for left in left_out):
+        why = "no time was left for its drills"
+        details |= not_checked(NotChecked.LEFT_OUT)
+    elif workload.no_drill or left_out:
         why = "none of the drills that ran applies to it"
         details |= not_checked(NotChecked.NOTHING_TO_TEST)
     else:

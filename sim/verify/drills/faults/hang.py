@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from functools import partial
 
 from sim.cluster.inspection.pod_status import container_statuses
@@ -20,7 +20,7 @@ from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.drill_names import HANG
 
 _STATUS_UPDATE_TIMEOUT_S = 10.0
-_MIN_DURATION_S = 35.0
+MIN_DURATION_S = 35.0
 """Longer than the usual timeout of 30 s. What an application does then is seldom tested."""
 
 
@@ -34,15 +34,22 @@ def _has_clients(survey: Survey, workload: Workload) -> bool:
     )
 
 
-@contextmanager
-def _frozen(platform: Deployed, workload: Workload) -> Iterator[str]:
-    """Stops the processes of the workload's server for the block, and yields the evidence."""
-    servers = platform.servers_in(workload)
-    container = (servers[0].container if servers else workload.containers[0]).name
+def first_ready_pod(platform: Deployed, workload: Workload) -> Object:
     pod = next(iter(platform.view.ready_pods(workload)), None)
     if pod is None:
         raise RigError("It had no ready pod.")
+    return pod
 
+
+def frozen(platform: Deployed, workload: Workload) -> AbstractContextManager[str]:
+    """Stops the processes of the workload's server for the block, and yields the evidence."""
+    servers = platform.servers_in(workload)
+    container = servers[0].container if servers else workload.containers[0]
+    return container_frozen(platform, workload, first_ready_pod(platform, workload), container.name)
+
+
+@contextmanager
+def container_frozen(platform: Deployed, workload: Workload, pod: Object, container: str) -> Iterator[str]:
     def status_in(live_pod: Object) -> Object:
         return container_statuses(live_pod)[container]
 
@@ -64,7 +71,7 @@ def _frozen(platform: Deployed, workload: Workload) -> Iterator[str]:
 
 
 def _freeze(attempt: Attempt) -> Hits:
-    return hold(attempt, partial(_frozen, attempt.platform), min_duration_s=_MIN_DURATION_S)
+    return hold(attempt, partial(frozen, attempt.platform), min_duration_s=MIN_DURATION_S)
 
 
 DRILL = Drill(

@@ -23,40 +23,43 @@ from sim.verify.observers.liveness import LivenessProbe, LivenessWatch
 from sim.verify.observers.readiness import ReadinessWatch
 
 _MAX_FAULT_DURATION_S = 120.0
-_MIN_FAULT_DURATION_S = 7.0
+MIN_FAULT_DURATION_S = 7.0
 """Longer than sim's own requests wait, so that an application without a time-out shows."""
 _MARGIN_S = 3.0
 _POLL_S = 0.5
+
+
+def begin_fault(
+    attempt: Attempt, fault: Callable[[Workload], AbstractContextManager[str]], workload: Workload, faults: ExitStack
+) -> Hit:
+    """``fault`` yields its evidence, and raises SimError unless it has taken effect. It ends with ``faults``."""
+    began_s = attempt.recorder.clock.now_s()
+    try:
+        return Hit(began_s, faults.enter_context(fault(workload)), is_over=lambda: True)
+    except SimError as error:
+        refusal = f"{error.what} {error.evidence}".strip()
+        return Hit.refused(began_s, refusal, left_out=isinstance(error, NoOpenPortError))
 
 
 def hold(
     attempt: Attempt,
     fault: Callable[[Workload], AbstractContextManager[str]],
     *,
-    min_duration_s: float = _MIN_FAULT_DURATION_S,
+    min_duration_s: float = MIN_FAULT_DURATION_S,
     tries_paths: bool = False,
+    then: Callable[[], None] = lambda: None,
 ) -> Hits:
     """Keeps ``fault`` on all targets until their clients' liveness probes have acted, or are seen not to.
 
-    ``fault`` yields its evidence, and raises SimError unless it has taken effect. With ``tries_paths`` it also
-    lasts until it is known which of the failing paths would work without the dependency.
+    With ``tries_paths`` it also lasts until it is known which of the failing paths would work without the dependency.
+    In any case it lasts until ``then`` returns.
     """
-    platform, recorder = attempt.platform, attempt.recorder
-    running = {workload.id for workload in platform.running()}
-
-    def inject(workload: Workload, faults: ExitStack) -> Hit:
-        began_s = recorder.clock.now_s()
-        try:
-            return Hit(began_s, faults.enter_context(fault(workload)), is_over=lambda: True)
-        except SimError as error:
-            refusal = f"{error.what} {error.evidence}".strip()
-            return Hit.refused(began_s, refusal, left_out=isinstance(error, NoOpenPortError))
-
+    running = {workload.id for workload in attempt.platform.running()}
     with ExitStack() as faults:
-        hits = {workload.id: inject(workload, faults) for workload in attempt.workloads}
+        hits = {workload.id: begin_fault(attempt, fault, workload, faults) for workload in attempt.workloads}
         held = [target for target in attempt.targets if not hits[target.workload.id].refusal]
         clients = {client.id: client for target in held for client in target.clients if client.id in running}
-        _wait_and_record(attempt, held, list(clients.values()), min_duration_s, tries_paths=tries_paths)
+        _wait_and_record(attempt, held, list(clients.values()), min_duration_s, then, tries_paths=tries_paths)
     return hits
 
 
@@ -65,6 +68,7 @@ def _wait_and_record(
     held: Sequence[DrillTarget],
     clients: Sequence[Workload],
     min_duration_s: float,
+    then: Callable[[], None],
     *,
     tries_paths: bool,
 ) -> None:
@@ -87,6 +91,8 @@ def _wait_and_record(
     poll(is_answered, recorder.clock, deadline_s=longest_s if held else 0.0, poll_s=_POLL_S)
     if tries_paths:
         _try_paths(attempt, clients, from_s)
+        _learn_who_serves(attempt, held, from_s)
+    then()
     for target in held:
         recorder.record(
             Held(
@@ -109,6 +115,14 @@ def _try_paths(attempt: Attempt, clients: Sequence[Workload], from_s: float) -> 
     if attempt.watch:
         others = [client for client in clients if client not in cut_off]
         CollateralWatch(platform, recorder, routes, from_s, attempt.watch.silence, attempt.check).follow(others)
+
+
+def _learn_who_serves(attempt: Attempt, held: Sequence[DrillTarget], from_s: float) -> None:
+    serving = attempt.serving_since(from_s)
+    for target in held:
+        for client in target.clients:
+            serves = any(flow.works for flow in serving.flows_of(client))
+            attempt.learned.serves_without[client.id, target.workload.id] = serves
 
 
 def _probes_of(platform: Deployed, client: Workload, times_to_kill_s: Mapping[str, float]) -> Iterator[LivenessProbe]:

@@ -11,11 +11,11 @@ from sim.cluster.resources import uid_of
 from sim.errors import RigError
 from sim.history import Outcome
 from sim.manifests.discover.model import Workload
-from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
 from sim.support.wording import counted, listed
 from sim.verify.drills.drill import Attempt, Hit, Hits
-from sim.verify.events.connections import ConnectionCut
+from sim.verify.drills.learned import Link
+from sim.verify.events.connections import ConnectionCut, Severance
 from sim.verify.observers.lasting_connections import MIN_AGE_S, LastingConnections, Outgoing
 from sim.verify.observers.reconnection import may_restart, reconnect_timeout_s, replace_pods
 
@@ -25,34 +25,43 @@ _MIN_RECEPTIONS = 2
 _AFTER_RESTART_TIMEOUT_S = 30.0
 _POLL_S = 0.5
 
-_Link = tuple[ObjectId, str]
-"""An application and its peer."""
-
-
-Severance = Callable[[Attempt, Workload, Collection[Outgoing]], Hit]
+_Fault = Callable[[Attempt, Workload, Collection[Outgoing]], Hit]
 """Does the drill's fault to these connections of that application."""
 
 
-def sever(attempt: Attempt, fault: Severance, *, is_silent: bool) -> Hits:
-    """Does ``fault`` to each target, and records whether the connections that kept receiving data return."""
+def sever(
+    attempt: Attempt, fault: _Fault, how: Severance, *, only_peer: str = "", then: Callable[[], None] = lambda: None
+) -> Hits:
+    """Does ``fault`` to each target, and records whether the connections that kept receiving data return.
+
+    ``then`` is called in between.
+    """
     kernel = LastingConnections(attempt.platform)
-    connections = kernel.of(attempt.workloads)
-    receiving = _receiving(attempt, kernel, connections) if attempt.watch else set()
+    receiving = _receiving_links(attempt, kernel) if attempt.watch else Counter[Link]()
     hits = {}
     severed: set[Outgoing] = set()
     for client in attempt.workloads:
-        if still_open := kernel.look([client]):
+        if still_open := {each for each in kernel.look([client]) if only_peer in {"", each.peer}}:
             hits[client.id] = fault(attempt, client, still_open)
             if not hits[client.id].refusal:
                 severed |= still_open
         else:
             now_s = attempt.recorder.clock.now_s()
             hits[client.id] = Hit.refused(now_s, "it no longer kept a connection open", left_out=True)
-    awaited = _pods_by_link(connection for connection in receiving if not hits[connection.program].refusal)
+    then()
+    awaited = receiving & _pods_by_link(severed)
     if awaited and attempt.watch:
         silenced = {each: each.received_bytes for each in kernel.look(attempt.workloads) if each in severed}
-        _Return(attempt, kernel, attempt.watch.why_work_stopped, is_silent, silenced).record(awaited)
+        _Return(attempt, kernel, attempt.watch.why_work_stopped, how, silenced).record(awaited)
     return hits
+
+
+def _receiving_links(attempt: Attempt, kernel: LastingConnections) -> Counter[Link]:
+    """To see that a connection is idle takes long, so the drills on the same applications share it."""
+    known, applications = attempt.learned.receiving, frozenset(workload.id for workload in attempt.workloads)
+    if not (attempt.takes_shortcuts and applications in known):
+        known[applications] = _pods_by_link(_receiving(attempt, kernel, kernel.of(attempt.workloads)))
+    return known[applications]
 
 
 def by_pod(connections: Iterable[Outgoing]) -> list[list[Outgoing]]:
@@ -87,7 +96,7 @@ def _receiving(attempt: Attempt, kernel: LastingConnections, connections: set[Ou
     return receiving
 
 
-def _pods_by_link(connections: Iterable[Outgoing]) -> Counter[_Link]:
+def _pods_by_link(connections: Iterable[Outgoing]) -> Counter[Link]:
     """Counts pods, and not which: after a new election, another one has the leader's connection."""
     of_pods = {(connection.program, connection.peer, uid_of(connection.pod)) for connection in connections}
     return Counter((client, peer) for client, peer, _ in of_pods)
@@ -100,15 +109,15 @@ class _Return:
     attempt: Attempt
     kernel: LastingConnections
     why_work_stopped: Callable[[Workload], str]
-    is_silent: bool
+    how: Severance
     silenced: Mapping[Outgoing, int]
     """Each with the bytes that it had received."""
 
-    def record(self, awaited: Counter[_Link]) -> None:
+    def record(self, awaited: Counter[Link]) -> None:
         platform, recorder = self.attempt.platform, self.attempt.recorder
         began_s = recorder.clock.now_s()
         missing = self._wait(awaited, max(map(reconnect_timeout_s, self._clients_of(awaited))))
-        event = partial(ConnectionCut, waited_s=round(recorder.clock.now_s() - began_s, 1), is_silent=self.is_silent)
+        event = partial(ConnectionCut, waited_s=round(recorder.clock.now_s() - began_s, 1), how=self.how)
         for client_id, peer in sorted(awaited.keys() - missing.keys()):
             recorder.record(event(target=str(client_id), outcome=Outcome.OK, peer=peer))
 
@@ -128,11 +137,11 @@ class _Return:
         clock = self.attempt.recorder.clock
         return poll(lambda: not self.why_work_stopped(client), clock, deadline_s=_AFTER_RESTART_TIMEOUT_S, poll_s=1.0)
 
-    def _clients_of(self, links: Collection[_Link]) -> list[Workload]:
+    def _clients_of(self, links: Collection[Link]) -> list[Workload]:
         ids = {client_id for client_id, _ in links}
         return [client for client in self.attempt.workloads if client.id in ids]
 
-    def _wait(self, awaited: Counter[_Link], timeout_s: float) -> Counter[_Link]:
+    def _wait(self, awaited: Counter[Link], timeout_s: float) -> Counter[Link]:
         """Returns those that have not come back."""
         platform, clock = self.attempt.platform, self.attempt.recorder.clock
         began_s = clock.now_s()

@@ -12,6 +12,7 @@ from sim.verify.drills.drill import Attempt, Hit
 from sim.verify.drills.faults import cut
 from sim.verify.drills.faults.severing import by_pod, described, sever
 from sim.verify.drills.faults.silent_connections import Silence
+from sim.verify.events.connections import Severance
 from sim.verify.observers.lasting_connections import Outgoing
 from sim.verify.observers.sockets import address_and_port
 
@@ -42,5 +43,5 @@ DRILL = replace(
         cut.DRILL.facts, when="its connections went silent", silences_connections=True, reconnect_fix=SET_A_READ_TIMEOUT
     ),
     does="Drops all packets of the lasting connections that the drill cut resets, while new ones work",
-    inject=partial(sever, fault=_silence, is_silent=True),
+    inject=partial(sever, fault=_silence, how=Severance.SILENT),
 )

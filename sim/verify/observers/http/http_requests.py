@@ -31,7 +31,7 @@ from sim.verify.options import LiveOptions
 _REQUEST_INTERVAL_S = 0.5
 MAX_REQUESTS_PER_S = 60.0
 """Of all clients together."""
-_MAX_CLIENTS = 120
+MAX_CLIENTS = 120
 _EXTRA_CLIENTS = 5
 """A workload whose pods are replaced gets more, so that requests are in progress whenever a pod stops."""
 _MAX_CLIENT_DURATION_S = 3600.0
@@ -143,7 +143,7 @@ def first_answers(platform: Deployed, routes: Sequence[ServicePath]) -> dict[Ser
         """Returns whether all answers are final."""
         nonlocal pending
         # A program's first answer may take long, so the second counts.
-        clients = [replace(_client(platform, [route]), count=2) for route in pending]
+        clients = [replace(client_of(platform, [route]), count=2) for route in pending]
         for answer in ask(platform, clients):
             latest[pending[answer.client]] = answer
         waited_s = clock.now_s() - began_s
@@ -174,7 +174,7 @@ def await_routing(platform: Deployed, routes: Routes) -> None:
     def are_routed() -> bool:
         nonlocal pending
         if pending:
-            answers = ask(platform, [_client(platform, [route]) for route in pending])
+            answers = ask(platform, [client_of(platform, [route]) for route in pending])
             pending = [pending[answer.client] for answer in answers if answer.failure == "refused"]
         return not pending
 
@@ -200,7 +200,7 @@ def _queues_requests(
     client_count = _EXTRA_CLIENTS + 2  # every port has two anyway
     if alone_s * client_count < _QUEUEING_THRESHOLD_S:
         return False
-    client = replace(_client(platform, [slowest]), count=2)
+    client = replace(client_of(platform, [slowest]), count=2)
     answers = ask(platform, [client] * client_count)
     together_s = statistics.median(answer.latency_s for answer in answers)
     return together_s > max(_QUEUEING_THRESHOLD_S, 2 * alone_s)
@@ -209,10 +209,10 @@ def _queues_requests(
 def ask(platform: Deployed, clients: Sequence[HttpClient]) -> list[RequestOutcome]:
     """Runs the clients inside the cluster, and returns all their answers. Raises RigError."""
     platform.cluster.raise_if_stopped()
-    return all_answers(platform.relay, _behind_ingress(clients, platform), platform.recorder.clock)
+    return all_answers(platform.relay, behind_ingress(clients, platform), platform.recorder.clock)
 
 
-def _behind_ingress(clients: Sequence[HttpClient], platform: Deployed) -> list[HttpClient]:
+def behind_ingress(clients: Sequence[HttpClient], platform: Deployed) -> list[HttpClient]:
     hosts = https_hosts(platform.inventory)
     return [replace(client, https_hosts=hosts) for client in clients]
 
@@ -222,14 +222,14 @@ def _by_port(routes: Sequence[ServicePath]) -> list[list[ServicePath]]:
     return [list(group) for _, group in groupby(routes, key=lambda route: (route.service.id, route.port))]
 
 
-def _client(platform: Deployed, routes: Sequence[ServicePath]) -> HttpClient:
+def client_of(platform: Deployed, routes: Sequence[ServicePath]) -> HttpClient:
     address = platform.view.address_of(routes[0].service)
     return HttpClient(address, routes[0].port.number, [route.request for route in routes], len(routes))
 
 
 def ask_services(platform: Deployed, routes: Sequence[ServicePath]) -> list[tuple[ServicePath, RequestOutcome]]:
     """Requests each route once, on a new connection to its Service. Raises RigError."""
-    answers = ask(platform, [_client(platform, [route]) for route in routes])
+    answers = ask(platform, [client_of(platform, [route]) for route in routes])
     return [(routes[answer.client], answer) for answer in sorted(answers, key=lambda answer: answer.client)]
 
 
@@ -298,7 +298,7 @@ def requesting(
         if requests.is_paused:
             stop.wait(_PAUSE_POLL_S)
             return
-        clients = _behind_ingress([client for client, _ in plan], platform)
+        clients = behind_ingress([client for client, _ in plan], platform)
         for answer in answers_of(platform.relay, clients, recorder.clock, stop):
             _, client_routes = plan[answer.client]
             route = client_routes[answer.request]
@@ -336,13 +336,13 @@ def _plan(
     ports = _by_port(routes.all)
     wanted = [_WantedClient(port_routes, keeps_alive=False) for port_routes in ports]
     wanted += [_WantedClient(port_routes[::-1], keeps_alive=True) for port_routes in ports]
-    room = max(0, round(_MAX_CLIENTS * routes.share) - len(wanted))
+    room = max(0, round(MAX_CLIENTS * routes.share) - len(wanted))
     wanted += _extra_clients(ports, routes.queueing, replaced)[:room]
     every_s = max(_REQUEST_INTERVAL_S, len(wanted) / (MAX_REQUESTS_PER_S * routes.share))
     plan = []
     for number, wanted_client in enumerate(wanted):
         client = replace(
-            _client(platform, wanted_client.routes),
+            client_of(platform, wanted_client.routes),
             every_s=every_s,
             count=int(_MAX_CLIENT_DURATION_S / every_s),
             keeps_alive=wanted_client.keeps_alive,

@@ -27,6 +27,7 @@ from sim.support.waiting import poll
 from sim.support.wording import counted, listed
 from sim.verify.cluster.deployed import Deployed
 from sim.verify.cluster.recorder import Recorder
+from sim.verify.events import operations as ops
 from sim.verify.events.journey_names import journey_target
 from sim.verify.events.journeys import Idleness, JourneyCounted, JourneyTried
 from sim.verify.observers.http.dead_ends import dead_end_of
@@ -36,12 +37,14 @@ from sim.verify.observers.journeys.path import JourneyPath, path_of, paths_of
 from sim.verify.observers.journeys.reach import Reach, Refusal, refusal_of
 from sim.verify.observers.journeys.resuming import Resumption
 from sim.verify.observers.journeys.secret_values import values_from_secrets
-from sim.verify.observers.journeys.settling import Settler
+from sim.verify.observers.journeys.settling import Patience, Settler
 from sim.verify.observers.journeys.site import ClusterSite
 from sim.verify.observers.journeys.sole_store import sole_store_of
 from sim.verify.observers.journeys.surroundings import read_surroundings
+from sim.verify.observers.journeys.unanswered import UnansweredWrites
 from sim.verify.observers.journeys.writer import Writer
 from sim.verify.observers.turn_observer import Disturbance, TurnObserver
+from sim.verify.report.time_spent import RunPhase
 
 _BASELINE_TIMEOUT_S = 15.0
 _WATCHED_WRITES = 5
@@ -59,6 +62,7 @@ class WorkingJourney:
     site: ClusterSite
     settler: Settler
     resumption: Resumption
+    unanswered: UnansweredWrites
     acknowledged_before: int = 0
     idleness: Idleness | None = None
     backlog_count_failure: str = ""
@@ -72,6 +76,25 @@ class WorkingJourney:
     @property
     def writer(self) -> Writer:
         return self.settler.writer
+
+    @property
+    def is_pending(self) -> bool:
+        """Whether some of its writes still have time to arrive."""
+        return self.settler.is_pending or self.unanswered.is_pending
+
+    def may_be_stored_in(self, workload: Workload) -> bool:
+        has_a_store = any(store.workload == str(workload.id) for store in self.settler.baseline.stores)
+        only_passes_them = workload.id in self.path.entries | self.path.workers and bool(self.settler.baseline.stores)
+        return has_a_store or (workload.id in self.path.workloads and not only_passes_them)
+
+    def patience_after(self, turn: Disturbance) -> Patience:
+        """Nobody calls a worker, and only sim calls an entry, so no other program retries what died with them."""
+        if turn.recorder.part in ops.OF_OLD_CLUSTER:
+            return Patience.WAITS
+        facts, hit = turn.facts, self.path.workloads.intersection(workload.id for workload in turn.targets)
+        uncalled = self.path.workers | self.path.entries if facts.aims_at_a_write else self.path.workers
+        have_died = facts.kills_process or facts.replaces_pod or facts.aims_at_a_write
+        return Patience.NONE if have_died and hit and hit <= uncalled else Patience.UNTIL_ONE_IS_LOST
 
     def is_flowing(self) -> bool:
         """Whether one of the next writes in the background arrives in time."""
@@ -112,6 +135,21 @@ class Journeys(TurnObserver):
     @property
     def working(self) -> Sequence[WorkingJourney]:
         return self._running
+
+    @property
+    def has_pending_writes(self) -> bool:
+        return any(running.is_pending for running in self._running)
+
+    def settle(self, recorder: Recorder, before: Sequence[Workload] | None = None) -> None:
+        """Waits for the pending writes. ``before``: only for those that one of these workloads may store."""
+        for running in self._running:
+            if running.is_pending and (before is None or any(map(running.may_be_stored_in, before))):
+                self.platform.say(f"waiting for the last writes of journey {running.path.journey.name}")
+                with self.platform.stopwatch.during(RunPhase.RECOVERY, "missing writes"):
+                    with suppress(SimError):  # without their record they stay undecided
+                        running.settler.settle(recorder)
+                    self.platform.cluster.raise_if_stopped()
+                    running.unanswered.settle(recorder)
 
     def why_stopped(self, program: Workload) -> str:
         """Says which journey through that program gets no new write to its end; empty if all do."""
@@ -191,7 +229,7 @@ class Journeys(TurnObserver):
         writer.rate_per_s = baseline.rate_per_s
         settler = Settler(writer, baseline)
         settler.accept_first_writes()
-        return WorkingJourney(site, settler, Resumption(site, writer))
+        return WorkingJourney(site, settler, Resumption(site, writer), UnansweredWrites(writer, baseline))
 
     def _without_path(self, failed: JourneyTried, journey: Journey, error: BadInput) -> JourneyTried:
         """The user's cluster may have more than the manifests."""
@@ -274,7 +312,7 @@ class Journeys(TurnObserver):
     def _keep_workers_busy(self, turn: Disturbance, running: WorkingJourney) -> None:
         running.idleness, running.backlog_count_failure = None, ""
         workers = [workload for workload in turn.targets if workload.id in running.path.workers]
-        if not workers:
+        if not workers or turn.facts.aims_at_a_write:
             return
         pod_count = max(len(self.platform.view.ready_pods(worker)) for worker in workers)
         may_stop_writes = any(workload.id in running.path.workloads - running.path.workers for workload in turn.targets)
@@ -304,6 +342,7 @@ class Journeys(TurnObserver):
         for running in self._running:
             self.platform.say(f"trying journey {running.path.journey.name} again")
             running.has_stopped = False
+            running.unanswered.forget()
             running.settler.begin_anew(recorder)
 
     def move_to(self, new_version: Deployed) -> None:
@@ -328,7 +367,8 @@ class Journeys(TurnObserver):
         try:
             count = replace(count, refusal=running.resumption.why_refused(turn))
             running.has_stopped = bool(count.refusal)
-            settled = settler.count(turn.recorder, partial(self._say_remaining, turn, running))
+            on_wait = partial(self._say_remaining, turn, running)
+            settled = settler.count(turn.recorder, on_wait, patience=running.patience_after(turn))
             running.has_stopped = not settled.is_flowing or bool(count.refusal)
         except SimError as error:
             self.platform.cluster.raise_if_stopped()
@@ -345,10 +385,14 @@ class Journeys(TurnObserver):
                 unfinished=tuple(settled.unfinished),
                 is_flowing=settled.is_flowing,
                 waited_s=settled.waited_s,
+                due_s=settled.due_s,
                 idleness=running.idleness,
                 message=running.backlog_count_failure,
             )
         )
+        running.unanswered.look(turn.recorder)
+        with suppress(SimError):
+            settler.settle_if_due(turn.recorder)
 
     def _say_remaining(self, turn: Disturbance, running: WorkingJourney, remaining: int) -> None:
         writes = counted(remaining, "write")

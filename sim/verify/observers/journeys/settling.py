@@ -6,15 +6,19 @@ import math
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field
+from enum import Enum, auto
 
 from sim.errors import RigError, SimError
+from sim.history import Outcome
 from sim.load.journeys.counters import Source
 from sim.load.journeys.site import JourneySite
 from sim.load.journeys.trial import Baseline, other_jobs_in, search_interval_s
 from sim.servers.discovered.usage import Backlog, DataPlace, LocationRole
 from sim.support.wording import counted, listed
 from sim.verify.cluster.recorder import Recorder
-from sim.verify.events.journeys import Tally, Unfinished
+from sim.verify.events import operations as ops
+from sim.verify.events.journey_names import journey_target
+from sim.verify.events.journeys import JourneyRecounted, Tally, Unfinished
 from sim.verify.observers.journeys.writer import Writer
 
 _POLL_S = 0.3
@@ -24,7 +28,7 @@ _PROGRESS_INTERVAL_S = 3.0
 _UNREADABLE_TIMEOUT_S = 30.0
 _QUIET_S = 3.0
 """Without progress for this long, sim sends further writes to see whether any get through."""
-_LOSS_TIMEOUT_S = 30.0
+LOSS_TIMEOUT_S = 30.0
 """A program may keep a write in its memory, and retry it after a back-off."""
 _STUCK_TIMEOUT_S = 60.0
 """Longer than a worker's usual back-off, and than the common checks for stalled jobs take."""
@@ -43,6 +47,15 @@ _ONLY_A_PART = "sim would count what a list leaves out as lost; use {id} or a fi
 _NO_BACKLOG = Backlog("", waiting=0, in_flight=0, consumers=0, position=0)
 
 
+class Patience(Enum):
+    """Whether a count waits for missing writes that no queue has. Otherwise ``Settler.settle`` does, later."""
+
+    WAITS = auto()
+    UNTIL_ONE_IS_LOST = auto()
+    NONE = auto()
+    """The only programs that could have held them are dead."""
+
+
 @dataclass(frozen=True, slots=True)
 class Settled:
     """The fields of ``JourneyCounted`` that a count gives."""
@@ -51,6 +64,7 @@ class Settled:
     unfinished: Sequence[Unfinished]
     is_flowing: bool
     waited_s: float
+    due_s: float = 0.0
 
 
 @dataclass(slots=True)
@@ -70,6 +84,13 @@ class Settler:
     in_vain: set[float] = field(default_factory=set)
     waiting_places: set[DataPlace] = field(default_factory=set)
     _counted: int = 0
+    _pending: list[str] = field(default_factory=list)
+    """The missing writes that a count has not waited for. They may arrive until ``_due_s``."""
+    _due_s: float = 0.0
+
+    @property
+    def is_pending(self) -> bool:
+        return bool(self._pending)
 
     def accept_first_writes(self) -> None:
         self.arrived = self._take_new_ids()
@@ -82,6 +103,7 @@ class Settler:
     def begin_anew(self, recorder: Recorder) -> None:
         """Takes a new baseline, after all data has been removed. Raises SimError unless its writes arrive."""
         self.forget()
+        self._pending = []
         self.writer.session.log_in_again()
         count = _Count(self.writer, self.baseline, self.limited, lambda _remaining: None)
         is_acknowledged = all(self.writer.write_until_acknowledged(recorder, _STUCK_TIMEOUT_S) for _ in range(_PROBES))
@@ -91,7 +113,13 @@ class Settler:
             raise RigError(f"Journey {self.writer.session.browser.journey.name} did not work again.")
         self.arrived = first_ids
 
-    def count(self, recorder: Recorder, on_wait: Callable[[int], None] = lambda _remaining: None) -> Settled:
+    def count(
+        self,
+        recorder: Recorder,
+        on_wait: Callable[[int], None] = lambda _remaining: None,
+        *,
+        patience: Patience = Patience.WAITS,
+    ) -> Settled:
         """Raises SimError if the writes cannot be counted. ``on_wait`` is told now and then how many are missing."""
         clock = recorder.clock
         began_s = clock.now_s()
@@ -102,7 +130,7 @@ class Settler:
             count.read(self._at_most(_MAX_READS, self.arrived))
         has_waited = bool(count.missing())
         count.wait(_QUIET_S + self.baseline.latency_s)
-        is_flowing = self._decide_on_missing(count, recorder) if count.missing() else True
+        is_flowing = self._decide_on_missing(count, recorder, patience) if count.missing() else True
         if has_waited:  # a redelivery may have repeated one that had already been read
             count.read(list(dict.fromkeys([*new_ids, *count.missing()])))
         unfinished = self._unfinished(count) if count.missing() else []
@@ -110,9 +138,49 @@ class Settler:
             self._require_evidence_of_loss(count, unfinished)
         count.read(self._at_most(_POLLED_READS, self.given_up))
         self._remember(count)
-        return Settled(count.tallies(), unfinished, is_flowing, round(clock.now_s() - began_s, 1))
+        due_s = (
+            round(self._due_s - recorder.origin_s, 3)
+            if count.missing(set(self._pending).intersection(new_ids))
+            else 0.0
+        )
+        return Settled(count.tallies(), unfinished, is_flowing, round(clock.now_s() - began_s, 1), due_s)
 
-    def _decide_on_missing(self, count: _Count, recorder: Recorder) -> bool:
+    def settle(self, recorder: Recorder) -> None:
+        """Waits for the rest of the pending writes' time, and records where they are then. Raises SimError."""
+        pending, self._pending = self._pending, []
+        if not pending:
+            return
+        count = _Count(self.writer, self.baseline, self.limited, lambda _remaining: None)
+        count.read(pending)
+        while count.missing() and (left_s := self._due_s - recorder.clock.now_s()) > 0:
+            self.writer.session.browser.site.pause(min(left_s, _QUEUE_POLL_S))
+            count.read(count.missing())
+        if count.missing():
+            self.in_vain.add(LOSS_TIMEOUT_S)
+        target = journey_target(self.writer.session.browser.journey.name)
+        recount = JourneyRecounted(target=target, outcome=Outcome.OK, tallies=tuple(count.tallies()))
+        recorder.of(ops.SURVIVES).record(recount)
+
+    def settle_if_due(self, recorder: Recorder) -> None:
+        if recorder.clock.now_s() >= self._due_s:
+            self.settle(recorder)
+
+    def _postpone(self, count: _Count) -> None:
+        site = self.writer.session.browser.site
+        self._pending = sorted({*self._pending, *count.missing()})
+        self._due_s = max(self._due_s, site.clock.now_s() + self._timeout_s(LOSS_TIMEOUT_S) * site.pause(0.0))
+
+    def _may_postpone(self, recorder: Recorder, patience: Patience) -> bool:
+        """A later drill could destroy a write that a program has in its memory, and this one would get the blame.
+
+        That does not matter once the journey is known to lose writes, which earlier ones may show sooner.
+        """
+        if patience is Patience.UNTIL_ONE_IS_LOST:
+            self.settle(recorder)
+            return LOSS_TIMEOUT_S in self.in_vain
+        return patience is Patience.NONE
+
+    def _decide_on_missing(self, count: _Count, recorder: Recorder, patience: Patience) -> bool:
         """Sends further writes, and waits for all. Returns whether those have arrived.
 
         If they have, the missing ones are not merely behind in a queue. Raises SimError if no source can be trusted.
@@ -134,10 +202,13 @@ class Settler:
         may_be_cut_off = self.baseline.counter.may_show_a_part and probes and not is_flowing and not is_queued
         if may_be_cut_off or self.limited.issuperset(self.baseline.usual):
             raise RigError("only a part of them can be seen", next_step=_ONLY_A_PART)
-        timeout_s = _STUCK_TIMEOUT_S if is_queued or not is_flowing else _LOSS_TIMEOUT_S
+        timeout_s = _STUCK_TIMEOUT_S if is_queued or not is_flowing else LOSS_TIMEOUT_S
         if is_flowing and roles - {LocationRole.QUEUED}:
             timeout_s = _REDELIVERY_TIMEOUT_S
         if is_flowing and not self._has_vanished(count):
+            if timeout_s == LOSS_TIMEOUT_S and count.missing() and self._may_postpone(recorder, patience):
+                self._postpone(count)
+                return True
             count.wait(self._timeout_s(timeout_s))
         if count.missing():
             self.in_vain.add(timeout_s)

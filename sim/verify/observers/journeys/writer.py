@@ -39,9 +39,9 @@ class Writer(JourneyWrites):
     _surge_ends_s: float = 0.0
     _full_rate_ends_s: float = 0.0
 
-    def write(self, recorder: Recorder) -> bool:
-        """Sends and records a write with a new id. Returns whether it was acknowledged."""
-        if not (entry_id := self.new_id()):
+    def write(self, recorder: Recorder, entry_id: str = "") -> bool:
+        """Sends and records a write with that id, or a new one. Returns whether it was acknowledged."""
+        if not (entry_id := entry_id or self.new_id()):
             return False
         sent_s = recorder.clock.now_s()
         result = self.session.write(entry_id)

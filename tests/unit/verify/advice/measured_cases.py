@@ -300,6 +300,12 @@ GENERAL_CASES = (
         service("web") + workload("web", "readinessProbe: {httpGet: {path: /health, port: http}}"),
         {"check only the pod itself": "/health => /alive"},
     ),
+    Case(
+        "hang-not-restarted",
+        "no probe",
+        service("web") + workload("web"),
+        {"livenessProbe … httpGet": in_container("livenessProbe: {httpGet: {path: /alive, port: http}}")},
+    ),
     Case("foreign-database-reached", "no policy", _CLIENT, {"only from the service that owns it": _ADMIT_WEB}),
     Case("service-reaches-service", "no policy", _CLIENT, {"only from the gateway": _ADMIT_WEB}),
     Case("server-open-to-cluster", "no policy", _CLIENT, {"only from its clients' pods": _ADMIT_WEB}),

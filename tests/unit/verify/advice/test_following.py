@@ -54,7 +54,8 @@ _NOT_FOLLOWED = {
     "it changes the application": "blast-radius does-not-reconnect upgrade-breaks-requests journey-loses-writes "
     "journey-repeats-writes journey-writes-stuck upgrade-repeats-writes upgrade-leaves-writes-stuck "
     "upgrade-costs-more rollback-fails rollback-loses-data rollback-repeats-writes rollback-leaves-writes-stuck "
-    "overload-not-survived restarts-under-load resource-grows collateral-failure cronjob-deletes-data",
+    "overload-not-survived restarts-under-load resource-grows collateral-failure cronjob-deletes-data "
+    "journey-half-done cannot-start-without retries-multiply-calls outage-outlasts-its-cause",
     "it changes a running server or the cluster": "queue-under-replicated policies-in-force",
     "the edit depends on what a cluster has said": "server-warning not-applied does-not-start "
     "container-crashes probe-fails pod-fails warning-persists requests-fail url-fails route-fails route-not-served "

@@ -84,7 +84,8 @@ def test_the_table_names_drills_that_exist():
     assert {each for options in DRILLS_OF.values() for each in options} <= {each.option for each in DRILLS}
 
 
-def test_each_drill_but_the_upgrade_is_a_fault_of_a_stack():
-    options = {drill.option for drill in DRILLS} - {"upgrade", "rollback"}
+def test_each_drill_is_a_fault_of_a_stack_unless_it_needs_sims_traffic_or_another_version():
+    only_drills = {"upgrade", "rollback", "mid-write", "outage+delete", "slow+load", "api-outage"}
+    options = {drill.option for drill in DRILLS} - only_drills - {"freeze"}  # the fault hang takes any workload
     assert DRILL_FAULTS.keys() <= options
     assert all(kind_of(option).summary for option in options)

@@ -75,6 +75,7 @@ class _TwoCopies:
             platform=platform,
             survey=Survey(platform.view, platform.inventory, (), (), None),
             ledgers=Mock(),
+            journeys=Mock(working=(), has_pending_writes=False),
             clients=MagicMock(why_unsteady=Mock(return_value="")),
             running=platform.workloads,
             restarts=Mock(),

@@ -134,7 +134,8 @@ def test_a_program_is_more_than_its_pod_and_a_stand_in_is_not() -> None:
 def test_a_server_that_a_program_uses_keeps_the_drills_that_test_the_program() -> None:
     shop = [each for name in "ab" for each in (*database(name), deployment(f"{name}-web", env=env(DB_HOST=name)))]
     planned, alike = thinned(*shop)
-    assert (alike, drills_of(planned, "b")) == ({"b": "a"}, ["drain", "outage", "hang", "failover", "cold-start"])
+    own_drills = ["drain", "outage", "hang", "failover", "cold-start", "outage+delete"]
+    assert (alike, drills_of(planned, "b")) == ({"b": "a"}, own_drills)
     planned, alike = thinned(*shop, drills=("kill", "rollout"))
     assert (alike, drills_of(planned, "b")) == ({}, ["kill", "rollout"])
 

@@ -193,7 +193,13 @@ class Drilled:
         )
 
     def drill(
-        self, name: str, hit: list[str], fault: Any = lambda _shop: None, idleness: Any = None, message: str = ""
+        self,
+        name: str,
+        hit: list[str],
+        fault: Any = lambda _shop: None,
+        idleness: Any = None,
+        message: str = "",
+        **how: Any,
     ) -> None:
         """Ten writes arrive, five wait in the queue when the fault comes, and six follow it."""
         recorder, shop = self.recorder.of(name), self.shop
@@ -209,7 +215,7 @@ class Drilled:
             JourneyCounted, target="Journey order", hit=hit, when="its pod was deleted", idleness=idleness
         )
         try:
-            settled = asdict(self.settler.count(recorder))
+            settled = asdict(self.settler.count(recorder, **how))
             self.has_stopped = not settled["is_flowing"]
             recorder.record(counted(outcome=Outcome.OK, refusal=refusal, message=message, **settled))
         except SimError as error:

@@ -7,7 +7,7 @@ import pytest
 from sim.history import Outcome
 from sim.verdict import Status
 from sim.verify.checks.survives.clients.cut_connections import judge_cuts
-from sim.verify.events.connections import ConnectionCut
+from sim.verify.events.connections import ConnectionCut, Severance
 from sim.verify.observers.lasting_connections import outgoing_in
 from tests.unit.verify.checks.conditions.histories import verdicts
 from tests.unit.verify.load.histories import WEB, judged
@@ -36,18 +36,16 @@ def test_a_watch_differs_from_an_idle_pool_and_other_connections_are_left_out():
         (Outcome.INDETERMINATE, "", "not checked"),
     ],
 )
-@pytest.mark.parametrize("is_silent", [False, True])
-def test_it_is_an_error_only_if_work_stops(outcome, stopped_work, expected, is_silent):
-    cut = ConnectionCut(
-        target=WEB, outcome=outcome, peer="feed", waited_s=60, message=stopped_work, is_silent=is_silent
-    )
+@pytest.mark.parametrize("how", Severance)
+def test_it_is_an_error_only_if_work_stops(outcome, stopped_work, expected, how):
+    cut = ConnectionCut(target=WEB, outcome=outcome, peer="feed", waited_s=60, message=stopped_work, how=how)
     assert verdicts(judged(judge_cuts, cut), "does-not-reconnect") == expected
 
 
 @pytest.mark.parametrize(("after_a_reset", "failure"), [(Outcome.OK, "went silent"), (Outcome.FAILED, "was cut")])
 def test_silence_is_blamed_only_if_a_reset_is_survived(after_a_reset, failure):
     cut = ConnectionCut(target=WEB, outcome=after_a_reset, peer="feed", waited_s=60)
-    silent = replace(cut, outcome=Outcome.FAILED, is_silent=True)
+    silent = replace(cut, outcome=Outcome.FAILED, how=Severance.SILENT)
     (found,) = (result for result in judged(judge_cuts, cut, silent) if result.status is Status.FAIL)
     assert failure in found.message
 

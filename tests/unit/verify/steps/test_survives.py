@@ -31,6 +31,7 @@ def _runner(platform, running, clients):
         platform=platform,
         survey=Survey(platform.view, platform.inventory, (), (), None),
         ledgers=Mock(),
+        journeys=Mock(working=(), has_pending_writes=False),
         clients=clients,
         running=running,
         restarts=MagicMock(),

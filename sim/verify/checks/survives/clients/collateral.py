@@ -18,7 +18,7 @@ from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.requests import failed, fails_mostly, failures_in_words
 from sim.verify.checks.survives.turns import Turn, turns_in
 from sim.verify.events.clients import RouteName, ServiceRequest, TriedAlone
-from sim.verify.events.drill_names import HANG
+from sim.verify.events.drill_names import FREEZE, HANG
 from sim.verify.events.pods import PodTransition
 
 COLLATERAL = Rule(
@@ -110,7 +110,7 @@ def _judge_program(exposures: Sequence[_Exposure], subjects: Subjects) -> Result
             return _fails_with_it(outage, routes, proof, subjects)
     for outage, tried in outages:
         for hang in exposures:
-            is_of_it = hang.turn.drill == HANG and set(hang.faulted) <= set(outage.faulted)
+            is_of_it = hang.turn.drill in {HANG, FREEZE} and set(hang.faulted) <= set(outage.faulted)
             if is_of_it and (routes := _real(hang.starved(outage.unaffected()), tried)):
                 proof = "it worked throughout the outage of that server, and at the beginning of the hang"
                 return _fails_with_it(hang, routes, proof, subjects)
@@ -128,7 +128,7 @@ def _judge_program(exposures: Sequence[_Exposure], subjects: Subjects) -> Result
 
 def _fails_with_it(exposure: _Exposure, routes: Sequence[RouteName], proof: str, subjects: Subjects) -> Result:
     program, turn, names = exposure.program, exposure.turn, subjects.names(exposure.faulted)
-    is_a_hang = turn.drill == HANG
+    is_a_hang = turn.drill in {HANG, FREEZE}
     message = f"GET {_paths(routes)} failed while {names} {'hung' if is_a_hang else 'was down'}, without needing it."
     failures = failures_in_words(request for route in routes for request in failed(exposure.sent(route)))
     details: Details = {

@@ -16,7 +16,7 @@ from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted.liveness import CASCADE
 from sim.verify.checks.subjects import Subjects, container_named
 from sim.verify.checks.survives.turns import Turn
-from sim.verify.events.drill_names import HANG
+from sim.verify.events.drill_names import FREEZE, HANG
 from sim.verify.events.drills import Held
 from sim.verify.events.pods import STOPPED_BY_KUBELET, ContainerRestart, LivenessFailure, LivenessKill
 
@@ -121,7 +121,7 @@ def _restarted(exposures: Sequence[_Exposure], details: Details, subjects: Subje
     first = exposures[0]
     killed = len(first.killed_pods())
     faulted = tuple(exposure.outage.target for exposure in exposures if exposure.turn is first.turn)
-    state = "hanging" if first.turn.drill == HANG else "down"
+    state = "hanging" if first.turn.drill in {HANG, FREEZE} else "down"
     which = _which_pods(killed, first.wanted)
     evidence = [
         f"{exposure.turn.drill} of {subjects.name(exposure.outage.target)} for {exposure.outage.held_s:.0f} s:"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
 
@@ -91,13 +91,20 @@ def _why_real(exposure: _Exposure, turns: Sequence[Turn], subjects: Subjects) ->
     """What shows that a path that was cut off does work for users; empty if it may be a static page."""
     if named := [path.path for path in exposure.cut_off if path.is_named]:
         return f"{named[0]} is one of your URLs"
-    paths = {(path.port, path.path) for path in exposure.cut_off}
+    paths = {path.path for path in exposure.cut_off}
+    return why_not_static(exposure.program, paths, exposure.faulted, turns, subjects)
+
+
+def why_not_static(
+    program: str, paths: Collection[str], faulted: Collection[str], turns: Sequence[Turn], subjects: Subjects
+) -> str:
+    """Names one of these paths that has failed with a dependency other than the ``faulted``; empty if none has."""
     for turn in turns:
-        others = [outage.target for outage in turn.outages() if exposure.program in outage.clients]
-        if not others or not set(others).isdisjoint(exposure.faulted):
+        others = [outage.target for outage in turn.outages() if program in outage.clients]
+        if not others or not set(others).isdisjoint(faulted):
             continue
-        for request in turn.requests_to(exposure.program):
-            if (request.port, request.path) in paths and request.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+        for request in turn.requests_to(program):
+            if request.path in paths and request.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
                 return f"{request.path} is no static page: it needs {subjects.names(others)}"
     return ""
 

@@ -11,7 +11,7 @@ from sim.servers.discovered.usage import DataPlace, LocationRole
 from sim.verify.events import operations as ops
 from sim.verify.events.copies import FIRST_COPY
 from sim.verify.events.drills import TurnEnd
-from sim.verify.events.journeys import JourneyCounted, JourneyTried, JourneyWrite, Tally
+from sim.verify.events.journeys import JourneyCounted, JourneyRecounted, JourneyTried, JourneyWrite, Tally
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,6 +36,8 @@ class TurnBalance:
     last_sent_s: float = 0.0
     last_seen_s: float = 0.0
     """Both are the latest among those that have vanished."""
+    is_unsettled: bool = False
+    """Some of the ``lost`` still had time to arrive when sim last looked."""
     noticed_in: str = ""
     """The later drill whose count has first missed them."""
 
@@ -59,7 +61,10 @@ class TurnBalance:
 
 
 def balances_of(
-    journey: JourneyTried, writes: Sequence[JourneyWrite], counts: Sequence[JourneyCounted]
+    journey: JourneyTried,
+    writes: Sequence[JourneyWrite],
+    counts: Sequence[JourneyCounted],
+    recounts: Sequence[JourneyRecounted] = (),
 ) -> list[TurnBalance]:
     """One for each of a journey's counts, in their order. Each copy has its own data, and its own first writes."""
     balances: list[TurnBalance] = []
@@ -67,8 +72,24 @@ def balances_of(
         own_writes = sorted((write for write in writes if write.copy == copy), key=lambda write: write.t_s)
         own_counts = sorted((count for count in counts if count.copy == copy), key=lambda count: count.t_s)
         tried_s = journey.t_s if copy == FIRST_COPY else 0.0
-        balances += _balances_on_one_copy(own_writes, own_counts, tried_s, has_queue=journey.has_queue)
-    return sorted(balances, key=lambda balance: counts.index(balance.count))
+        own_recounts = [recount for recount in recounts if recount.copy == copy]
+        settled = [_with_recount(count, own_recounts) for count in own_counts]
+        balances += _balances_on_one_copy(own_writes, settled, tried_s, has_queue=journey.has_queue)
+    order = [(count.copy, count.t_s) for count in counts]
+    return sorted(balances, key=lambda balance: order.index((balance.count.copy, balance.count.t_s)))
+
+
+def _with_recount(count: JourneyCounted, recounts: Sequence[JourneyRecounted]) -> JourneyCounted:
+    """The count as if it had waited for its missing writes. No fault before the recount could have removed one."""
+    recount = next((each for each in recounts if each.t_s >= count.t_s), None)
+    later = {tally.store: tally.found for tally in recount.tallies} if recount else {}
+    if not count.due_s or all(later.get(tally.store, {}).keys().isdisjoint(tally.found) for tally in count.tallies):
+        return count
+    tallies = []
+    for tally in count.tallies:
+        found = {entry: max(times, later.get(tally.store, {}).get(entry, 0)) for entry, times in tally.found.items()}
+        tallies.append(replace(tally, found=found))
+    return replace(count, tallies=tuple(tallies), due_s=0.0)
 
 
 def balance_of_one_count(
@@ -141,6 +162,7 @@ class _Books:
             vanished=tuple(sorted(vanished)),
             lost_from=tuple(store for store, ledger in ledgers.items() if store and lost.intersection(ledger.lost)),
             is_partial=bool(lost) and not vanished and lost <= stored,
+            is_unsettled=bool(count.due_s and lost - vanished),
             repeated=tuple(sorted(repeated)),
             stuck=tuple(sorted(stuck)),
             delayed=tuple(sorted(delayed)),

@@ -20,6 +20,7 @@ from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.starts.running import Running
 from sim.verify.checks.subjects import Subjects, end_of_log, last_error_line
 from sim.verify.checks.survives.journeys.blame import Blame
+from sim.verify.checks.survives.journeys.half_done import described
 from sim.verify.checks.survives.journeys.rules import IN_DRILLS, IN_UPGRADE, JOURNEY_FAILS, NOT_TESTED, RuleSet
 from sim.verify.checks.survives.journeys.turns import CountedTurn, turns_of
 from sim.verify.events import operations as ops
@@ -244,7 +245,8 @@ class _Judge:
             what, when = f"{what.removesuffix(',')},", "but no fault hit their store or a workload on their way"
             evidence = (*evidence, f"they were first missed after a fault of {self.subjects.names(hit)}")
         message = f"{len(ids)} of {turn.balance.examined} acknowledged writes of {self._name} {what} {when}."
-        lines = [f"{turn.drill}: {named(ids, _NAMED_IDS)}", *evidence, self._route()]
+        points = (described(aimed, self.subjects) for aimed in turn.aimed_at if aimed.id in ids)
+        lines = [f"{turn.drill}: {named(ids, _NAMED_IDS)}", *points, *evidence, self._route()]
         if on_path and workload in hit:
             lines.append(f"at the same time as {self.subjects.names(on_path)}")
         details = self._details(workload, (turn.drill,))
@@ -275,6 +277,8 @@ class _Judge:
         balance, count = turn.balance, turn.balance.count
         if not count.is_ok:
             return count.message, count.outcome is Outcome.FAILED
+        if balance.is_unsettled:
+            return "some had not arrived, and sim could not look again when their time was up", True
         if balance.vanished and turn.drill in self.drills_with_jobs:
             return "they are gone, but sim has run the Jobs again, and one may have removed them", True
         if not balance.acknowledged and not (balance.lost or balance.repeated):

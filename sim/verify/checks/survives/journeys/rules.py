@@ -43,6 +43,19 @@ STUCK_WRITES = Rule(
     reason="Nothing is lost yet, but the customer waits until somebody notices, or for an hour's visibility timeout.",
     fix="Have the worker consume again after a connection error, and retry the jobs that have failed.",
 )
+HALF_DONE = Rule(
+    "journey-half-done",
+    Step.SURVIVES,
+    Severity.WARNING,
+    "A crash leaves a write half done",
+    promise="A write that gets no answer is carried out wholly, or not at all",
+    finds="The drill `mid-write` has killed a sender before the write was acknowledged, and 30 s later the write is in "
+    "only some of its stores.",
+    reason="An order is stored and never announced, or announced and never stored. The customer has seen an error, "
+    "and orders again.",
+    fix="Store the message in the same transaction as the row, and publish it from there (an outbox). Or have a job "
+    "complete or undo what is left half done.",
+)
 JOURNEY_FAILS = Rule(
     "journey-fails",
     Step.SURVIVES,

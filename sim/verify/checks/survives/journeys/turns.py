@@ -11,7 +11,14 @@ from sim.verify.checks.survives.drill_runs import by_workload, drills_in
 from sim.verify.checks.survives.journeys.accounting import TurnBalance, balances_of, hit_before
 from sim.verify.checks.survives.journeys.blame import Suspects
 from sim.verify.events.drills import TurnEnd
-from sim.verify.events.journeys import Idleness, JourneyCounted, JourneyTried, JourneyWrite
+from sim.verify.events.journeys import (
+    Idleness,
+    JourneyCounted,
+    JourneyRecounted,
+    JourneyTried,
+    JourneyWrite,
+    WriteAimedAt,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,6 +27,8 @@ class CountedTurn:
 
     balance: TurnBalance
     suspects: Suspects
+    aimed_at: Sequence[WriteAimedAt] = ()
+    """The writes in the middle of which it has killed their sender."""
 
     @property
     def drill(self) -> str:
@@ -31,7 +40,7 @@ class CountedTurn:
 
     def idleness_of(self, workload: str) -> Idleness | None:
         workers = self.suspects.journey.workers
-        if workload not in workers or workload not in self.suspects.hit:
+        if workload not in workers or workload not in self.suspects.hit or self.aimed_at:
             return None
         # The backlog is the journey's: a fast worker may be idle while a slow one has it.
         return Idleness.SEVERAL_WORKERS if len(workers) > 1 else self.balance.count.idleness
@@ -57,12 +66,17 @@ def turns_of(
 def _all_turns(journey: JourneyTried, observations: Sequence[Observation], subjects: Subjects) -> Iterator[CountedTurn]:
     histories, ends = by_workload(observations), TurnEnd.all_in(observations)
     history = histories[journey.target]
-    balances = balances_of(journey, JourneyWrite.all_in(history), JourneyCounted.all_in(history))
+    balances = balances_of(
+        journey, JourneyWrite.all_in(history), JourneyCounted.all_in(history), JourneyRecounted.all_in(history)
+    )
     has_losses = any(balance.lost for balance in balances)
+    aimed_at = [aimed for aimed in WriteAimedAt.all_in(history) if aimed.is_ok]
     for balance in balances:
         if hit := hit_before(balance.count, ends):
             lossy = _servers_that_lost_writes(hit, balance.count.part, histories, subjects) if has_losses else []
-            yield CountedTurn(balance, Suspects(journey, hit, lossy, subjects))
+            ids = {write.id for write in balance.writes}
+            own = [aimed for aimed in aimed_at if aimed.id in ids]
+            yield CountedTurn(balance, Suspects(journey, hit, lossy, subjects), own)
 
 
 def _servers_that_lost_writes(
