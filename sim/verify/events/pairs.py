@@ -51,6 +51,8 @@ class SlowedDown(Event, Timed):
     rate_per_s: float
     requested: tuple[str, ...]
     """The applications that got the load: the client, or else its own callers."""
+    delayed_per_s: float
+    """The requests that failed or were slow with it."""
     usual_calls_per_s: float
     slow_calls_per_s: float
     recovery_s: float

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
+from statistics import median
 from typing import NamedTuple
 
 from sim.errors import RigError, SimError
@@ -37,6 +38,7 @@ _BASELINE_S = 2.5
 _RAMP_UP_S = 6.0
 """The first requests' retries follow one timeout after another."""
 _MEASURED_S = 4.0
+_NOTICEABLE_S = 0.1
 _MIN_CALLS = 5
 _MIN_ANSWERED_SHARE = 0.7
 _POLL_S = 0.25
@@ -172,6 +174,7 @@ class _Trial:
 
         has_recovered = poll(is_served, recorder.clock, deadline_s=RECONNECT_TIMEOUT_S, poll_s=_POLL_S)
         failures = [] if has_recovered else list(filter(has_failed, load.sent_since(ended_s)))
+        delayed_per_s = _delayed_per_s(load, began_s)
         requested = {str(workload.id) for route in self.routes for workload in route.service.workloads}
         for client in callers:
             connects_each_time = usual.connections[client] >= _MIN_CALLS
@@ -183,6 +186,7 @@ class _Trial:
                     delay_s=DELAY_S,
                     rate_per_s=round(load.rate_per_s, 1),
                     requested=(client,) if client in requested else tuple(sorted(requested)),
+                    delayed_per_s=round(delayed_per_s, 1),
                     usual_calls_per_s=round(usual.per_s(client, only_connections=connects_each_time), 1),
                     slow_calls_per_s=round(slow.per_s(client, only_connections=connects_each_time), 1),
                     recovery_s=round(recorder.clock.now_s() - ended_s, 1),
@@ -202,6 +206,15 @@ class _Trial:
             return not any(has_failed(answer) for _, answer in ask_services(platform, self.routes))
 
         poll(succeed, self.attempt.recorder.clock, deadline_s=_CATCH_UP_TIMEOUT_S, poll_s=_CATCH_UP_POLL_S)
+
+
+def _delayed_per_s(load: SteadyLoad, began_s: float) -> float:
+    """The rate of the requests that the fault has reached. Those of the ramp-up have all ended by now."""
+    answers = load.sent_since(0.0)
+    usual_s = median(answer.latency_s for answer in answers if answer.sent_s < began_s)
+    late = [answer for answer in answers if _RAMP_UP_S / 2 <= answer.sent_s - began_s < _RAMP_UP_S]
+    delayed = [answer for answer in late if has_failed(answer) or answer.latency_s > usual_s + _NOTICEABLE_S]
+    return load.rate_per_s * len(delayed) / len(late) if late else load.rate_per_s
 
 
 def _slow_down(attempt: Attempt) -> Hits:

@@ -86,6 +86,7 @@ _SLOWED = SlowedDown(
     delay_s=3,
     rate_per_s=20,
     requested=(_WEB,),
+    delayed_per_s=20,
     usual_calls_per_s=20,
     slow_calls_per_s=20,
     recovery_s=1,
@@ -97,6 +98,12 @@ _DOWN = replace(_SLOWED, outcome=Outcome.FAILED, recovery_s=60)
 @pytest.mark.parametrize(("calls_per_s", "expected"), [(2, "PASS"), (40, "PASS"), (60, "warning")])
 def test_a_single_retry_passes_and_two_multiply_the_calls(calls_per_s, expected):
     history = _history(replace(_SLOWED, slow_calls_per_s=calls_per_s))
+    assert verdicts(judge_retries(history, SHOP), "retries-multiply-calls") == expected
+
+
+@pytest.mark.parametrize(("calls_per_s", "expected"), [(20, "PASS"), (60, "warning")])
+def test_a_cache_that_is_no_longer_filled_is_no_retry(calls_per_s, expected):
+    history = _history(replace(_SLOWED, usual_calls_per_s=2, slow_calls_per_s=calls_per_s))
     assert verdicts(judge_retries(history, SHOP), "retries-multiply-calls") == expected
 
 

@@ -26,8 +26,9 @@ MULTIPLY = Rule(
     Severity.WARNING,
     "Retries multiply the calls to a slow dependency",
     promise="A slow dependency gets few more calls than usual",
-    finds="In the drill `slow+load`, a dependency gets at least 2.5 times its usual calls from one client, at the same "
-    "rate of requests: that of the Service's objective, up to 60 a second, or else up to 20.",
+    finds="In the drill `slow+load`, a dependency gets at least 2.5 times its usual calls from one client, and as "
+    "many for each request that waits for it. The rate is that of the "
+    "Service's objective, up to 60 a second, or else up to 20.",
     reason="A dependency that is slow because it is overloaded gets several times the load, and cannot catch up.",
     fix=_LIMIT_RETRIES,
 )
@@ -63,11 +64,12 @@ def judge_retries(observations: Sequence[Observation], inventory: Inventory) -> 
 
 
 def _judge_calls(slowed: SlowedDown, details: Details, subjects: Subjects) -> Result:
-    factor = slowed.slow_calls_per_s / slowed.usual_calls_per_s
+    # A cache that is no longer filled lets each request through, which is no retry.
+    factor = slowed.slow_calls_per_s / max(slowed.usual_calls_per_s, slowed.delayed_per_s)
     name = subjects.name(slowed.dependency)
-    message = f"While {name} answered {slowed.delay_s:g} s late, it called that {factor:.1f} times as often."
+    message = f"While {name} answered {slowed.delay_s:g} s late, it called that {factor:.1f} times as often as needed."
     calls = f"{slowed.slow_calls_per_s:g} calls a second in place of {slowed.usual_calls_per_s:g}"
-    evidence = [f"{calls}, at {slowed.rate_per_s:g} requests a second"]
+    evidence = [f"{calls}, for {slowed.delayed_per_s:g} requests a second that waited for it"]
     if slowed.requested != (slowed.target,):
         evidence.append(f"the requests went through {subjects.names(slowed.requested)}, which may be what retries")
     details = details | {"numbers": {"factor": round(factor, 1)}}
