@@ -117,3 +117,13 @@ def test_a_time_budget_lists_what_it_has_left(tmp_path: Path) -> None:
     (left,) = (each for each in report["results"] if each["rule"] == "drill-out-of-time")
     assert left["message"] == "No time was left for: rollout, freeze."
     assert "--minutes left no time for rollout (alone), freeze (alone)" in report["notes"]
+
+
+def test_time_to_spare_goes_to_further_pairs(tmp_path: Path) -> None:
+    _name_items(tmp_path, "a-client")
+    applications = [web("a-backend", "", READY), web("a-client", "falls-back", READY)]
+
+    report = _verify(tmp_path, applications, 0, "--minutes=30")
+
+    assert "with time to spare, sim also ran outage+kill (a-backend, a-client)" in report["notes"]
+    assert not [each for each in report["results"] if each["rule"] == "drill-out-of-time"]
