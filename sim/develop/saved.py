@@ -94,14 +94,26 @@ def describe_deployment(platform: Deployed) -> SavedDeployment:
 
 
 def with_earlier_versions(saved: SavedDeployment, earlier: SavedDeployment) -> SavedDeployment:
-    """Where an edit is not applied, the stack still has what it had."""
+    """Where an edit is not applied, the stack still has what it had. Nor is a new build of sim's a new version."""
     objects = {known: body for known, body in earlier.objects if str(known) in saved.unapplied}
     provided = {known: images for known, images in earlier.provided if str(known) in saved.unapplied}
     return replace(
         saved,
         objects=list((dict(saved.objects) | objects).items()),
         provided=list((dict(saved.provided) | provided).items()),
+        version=earlier.version if _users_part(saved) == _users_part(earlier) else saved.version,
     )
+
+
+def _users_part(saved: SavedDeployment) -> tuple[object, ...]:
+    """The objects, and the content of each image that sim has not built in place of another."""
+    contents = {
+        (known, container): image.content
+        for known, images in saved.provided
+        for container, image in images.items()
+        if image and not image.software
+    }
+    return dict(saved.objects), contents
 
 
 def save_deployment(stack_id: str, saved: SavedDeployment) -> None:

@@ -11,6 +11,7 @@ from sim.clock import SteppedClock
 from sim.cluster.drilled import Provided
 from sim.develop import control
 from sim.develop.generated_values import load_generated, settle_values
+from sim.develop.saved import SavedDeployment, with_earlier_versions
 from sim.errors import RigError
 from sim.manifests.read.encrypted import generated_password
 from sim.servers.discovered.login import Credentials, Login
@@ -130,3 +131,13 @@ def test_a_reset_waits_longer_for_postgresql_than_a_measurement(monkeypatch):
 )
 def test_a_shell_takes_its_container_after_the_name_too(words, container, rest):
     assert split_container(words) == (container, rest)
+
+
+@pytest.mark.parametrize(("software", "image", "version"), [("redis", "a", "1"), ("redis", "b", "2"), ("", "a", "2")])
+def test_a_new_build_of_sims_is_no_new_version_for_which_a_reset_migrates_again(software, image, version):
+    def saved(content, manifest):
+        provided = [(known(manifest), {"main": Provided(software=software, content=content)})]
+        return SavedDeployment(objects=[(known(manifest), manifest)], provided=provided, created=[], version=content)
+
+    earlier, later = saved("1", deployment("db", "a")), saved("2", deployment("db", image))
+    assert with_earlier_versions(later, earlier).version == version
