@@ -135,6 +135,15 @@ class WriteAimedAt(Event):
 
 
 @dataclass(frozen=True, kw_only=True)
+class AimingBrokenOff(Event):
+    """sim's own means have failed after it had killed this sender at only some points of a write."""
+
+    op = ops.AIMING_BROKEN_OFF
+
+    message: str
+
+
+@dataclass(frozen=True, kw_only=True)
 class UnansweredWriteFound(Event):
     """Where such a write is that was not acknowledged. OK if everywhere or nowhere; UNSURE with only one place."""
 

@@ -10,6 +10,7 @@ from dataclasses import asdict, dataclass, field, replace
 from sim.cluster.resources import Object
 from sim.errors import RigError, SimError
 from sim.faults.tap.aiming import Aim, Sent
+from sim.history import Outcome
 from sim.manifests.discover.connections.dependencies import main_container
 from sim.manifests.discover.model import Workload
 from sim.support.object_id import ObjectId
@@ -25,7 +26,7 @@ from sim.verify.drills.faults.restarts import have_restarted, prompting_kubelets
 from sim.verify.drills.survey import Survey
 from sim.verify.events.drill_facts import DrillFacts
 from sim.verify.events.journey_names import journey_target
-from sim.verify.events.journeys import WriteAimedAt
+from sim.verify.events.journeys import AimingBrokenOff, WriteAimedAt
 from sim.verify.observers.journeys.observer import WorkingJourney
 from sim.verify.observers.sockets import addresses_of
 
@@ -206,7 +207,7 @@ def _hit(attempt: Attempt, workload: Workload) -> Hit:
         left_out = isinstance(error, _CannotHoldError | NoPacketQueueError)
         if not any(sender.kills for sender in senders):
             return Hit.refused(began_s, f"{error.what} {error.evidence}".strip(), left_out=left_out)
-        attempt.platform.note(f"mid-write did not try every point of {workload.name}: {error.what}")
+        attempt.recorder.record(AimingBrokenOff(target=str(workload.id), outcome=Outcome.FAILED, message=error.what))
     if not (kills := sum(sender.kills for sender in senders)):
         return Hit.refused(began_s, "sim saw no write pass from it to a server", left_out=True)
     hit = Hit(began_s, f"it was killed at {counted(kills, 'point')} of a write", is_over=lambda: True)

@@ -13,7 +13,7 @@ from sim.verify.checks.survives.journeys.half_done import judge_half_done
 from sim.verify.checks.survives.left_turns import judge_left_turns
 from sim.verify.events import operations as ops
 from sim.verify.events.drills import Frozen, ProbeReaction, TurnLeftOut
-from sim.verify.events.journeys import UnansweredWriteFound, WriteAimedAt
+from sim.verify.events.journeys import AimingBrokenOff, UnansweredWriteFound, WriteAimedAt
 from sim.verify.events.pairs import Flow, SlowedDown, StartedWithout
 from tests.unit.samples.verifications.verify_live_sample import seen, subject
 from tests.unit.verify.checks.conditions.histories import verdicts
@@ -147,6 +147,12 @@ _WHOLE = replace(_HALF, outcome=Outcome.OK, present=("x", "y"), absent=())
 )
 def test_a_write_without_an_answer_must_be_everywhere_or_nowhere(events, expected):
     assert verdicts(judge_half_done(_history(*events), SHOP), "journey-half-done") == expected
+
+
+def test_a_drill_that_has_tried_only_some_points_is_unknown():
+    broken_off = AimingBrokenOff(target=_WEB, outcome=Outcome.FAILED, message="no answer")
+    assert verdicts(judge_half_done(_history(_AIMED, _WHOLE, broken_off), SHOP), "journey-not-tested") == "UNKNOWN"
+    assert verdicts(judge_half_done(_history(_AIMED, _WHOLE), SHOP), "journey-not-tested") == ""
 
 
 def test_only_what_was_left_for_lack_of_time_is_listed():

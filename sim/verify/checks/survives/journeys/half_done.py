@@ -13,9 +13,9 @@ from sim.result import Details, Origin, Result
 from sim.support.wording import counted, listed
 from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.subjects import Subjects
-from sim.verify.checks.survives.journeys.rules import HALF_DONE
+from sim.verify.checks.survives.journeys.rules import HALF_DONE, NOT_TESTED
 from sim.verify.events.journey_names import journey_name
-from sim.verify.events.journeys import UnansweredWriteFound, WriteAimedAt
+from sim.verify.events.journeys import AimingBrokenOff, UnansweredWriteFound, WriteAimedAt
 
 _Found = dict[tuple[int, str], UnansweredWriteFound]
 """By copy and id, the latest that is known of a write."""
@@ -28,7 +28,7 @@ def described(aimed: WriteAimedAt, subjects: Subjects) -> str:
 
 
 def judge_half_done(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
-    """One result for each journey and sender."""
+    """One result for each journey and sender, and one for each sender on which the drill was not finished."""
     found: _Found = {(each.copy, each.id): each for each in UnansweredWriteFound.all_in(observations)}
     by_sender: dict[tuple[str, str], list[WriteAimedAt]] = defaultdict(list)
     for aimed in WriteAimedAt.all_in(observations):
@@ -36,6 +36,11 @@ def judge_half_done(observations: Sequence[Observation], inventory: Inventory) -
             by_sender[aimed.target, aimed.sender].append(aimed)
     for writes in by_sender.values():
         yield _judge(writes, found, Subjects(inventory))
+    for broken_off in AimingBrokenOff.all_in(observations):
+        message = f"It was killed at only some points of a write ({broken_off.part})."
+        yield NOT_TESTED.unknown(
+            broken_off.target, message, broken_off.message, aspect=broken_off.part, fix="Run it again."
+        )
 
 
 def _judge(writes: Sequence[WriteAimedAt], found: _Found, subjects: Subjects) -> Result:
