@@ -174,7 +174,10 @@ class Settler:
         """A later drill could destroy a write that a program has in its memory, and this one would get the blame.
 
         That does not matter once the journey is known to lose writes, which earlier ones may show sooner.
+        Beside a server that sim cannot search, only their arrival tells that the writes are not lost.
         """
+        if self.writer.session.browser.site.unsearched:
+            return False
         if patience is Patience.UNTIL_ONE_IS_LOST:
             self.settle(recorder)
             return LOSS_TIMEOUT_S in self.in_vain

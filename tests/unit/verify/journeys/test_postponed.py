@@ -56,3 +56,14 @@ def test_a_write_that_a_program_may_hold_is_waited_for_until_one_is_known_to_be_
     drilled.drill("outage", [STORE], lambda shop: shop.jobs.pop(0), patience=Patience.UNTIL_ONE_IS_LOST)
 
     assert drilled.settler.is_pending
+
+
+def test_it_waits_for_a_job_that_may_be_in_a_queue_which_cannot_be_searched():
+    drilled = Drilled(Shop())
+    drilled.shop.unsearched = {STORE}
+    began_s = drilled.shop.time_s
+
+    drilled.drill("pod killed", [WORKER], lambda shop: shop.jobs.pop(0), patience=Patience.NONE)
+
+    assert not drilled.settler.is_pending
+    assert drilled.shop.time_s - began_s >= LOSS_TIMEOUT_S
