@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from functools import partial
 
 from sim.cluster.capabilities import Activity
@@ -101,15 +101,26 @@ def _noting_calls(context: Verification) -> Iterator[None]:
 
     An image may have a host that no manifest names. Not for a shard: another machine might plan other drills.
     """
-    platform, earlier = context.once(deployed), None
-    if platform.cluster.capabilities.controls_nodes and context.options.shard is None:
-        with suppress(RigError):  # the manifests still say whom each needs
-            earlier = list_sockets(platform)
+    platform = context.once(deployed)
+    if not platform.cluster.capabilities.controls_nodes or context.options.shard:
+        yield
+        return
+    earlier = None
+    with _noting_failure(platform):
+        earlier = list_sockets(platform)
     yield
     if earlier is not None:
-        with suppress(RigError):
+        with _noting_failure(platform):
             ask_services(platform, context.once(working_routes).all)
             platform.seen_calls.update(calls_since(platform, earlier))
+
+
+@contextmanager
+def _noting_failure(platform: Deployed) -> Iterator[None]:
+    try:
+        yield
+    except RigError as error:
+        platform.note(f"the drills take away only the dependencies that the manifests name: {error.what}")
 
 
 def _record_what_is_left(platform: Deployed, schedule: Schedule) -> None:

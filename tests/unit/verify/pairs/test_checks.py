@@ -155,6 +155,12 @@ def test_a_drill_that_has_tried_only_some_points_is_unknown():
     assert verdicts(judge_half_done(_history(_AIMED, _WHOLE), SHOP), "journey-not-tested") == ""
 
 
+@pytest.mark.parametrize(("holds_answer", "expected"), [(False, "not checked"), (True, "")])
+def test_a_request_that_sim_could_not_hold_is_listed(holds_answer, expected):
+    missed = replace(_AIMED, outcome=Outcome.FAILED, holds_answer=holds_answer)
+    assert verdicts(judge_half_done(_history(missed), SHOP), "journey-not-tested") == expected
+
+
 def test_only_what_was_left_for_lack_of_time_is_listed():
     left = TurnLeftOut(target=_WEB, outcome=Outcome.OK, option="hang", is_for_time=True)
     history = _history(left, left, replace(left, option="slow+load", is_for_time=False), replace(left, option="cut"))

@@ -36,10 +36,25 @@ def judge_half_done(observations: Sequence[Observation], inventory: Inventory) -
             by_sender[aimed.target, aimed.sender].append(aimed)
     for writes in by_sender.values():
         yield _judge(writes, found, Subjects(inventory))
+    yield from _judge_missed_points(observations, inventory)
     for broken_off in AimingBrokenOff.all_in(observations):
         message = f"It was killed at only some points of a write ({broken_off.part})."
         yield NOT_TESTED.unknown(
             broken_off.target, message, broken_off.message, aspect=broken_off.part, fix="Run it again."
+        )
+
+
+def _judge_missed_points(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
+    """Only requests count: a server need not answer, as for a message without a confirm."""
+    missed: dict[tuple[str, str], list[WriteAimedAt]] = defaultdict(list)
+    for aimed in WriteAimedAt.all_in(observations):
+        if not aimed.is_ok and not aimed.holds_answer:
+            missed[aimed.target, aimed.sender].append(aimed)
+    for (journey, sender), points in missed.items():
+        name, servers = f"journey {journey_name(journey)}", Subjects(inventory).names(each.server for each in points)
+        message = f"sim could not hold its request to {servers} in a write of {name}, so it was not killed there."
+        yield NOT_TESTED.unknown(
+            sender, message, **not_checked(NotChecked.NO_FAULT) | {"aspect": f"{name}, {points[0].part}"}
         )
 
 
