@@ -160,11 +160,12 @@ class _Sender:
             return next((tap for tap in taps if tap.ask()["is_holding"]), None)
 
         def is_decided() -> bool:
-            has_ended = writing.done() and not (writing.result() and baseline.missing_among([write_id]))
-            return bool(holding()) or has_ended
+            if holding():
+                return True
+            return writing.done() and not (writing.result() and baseline.missing_among([write_id]))
 
         poll(holding, clock, deadline_s=_LINGER_S + baseline.latency_s, poll_s=_POLL_S / 4)
-        poll(lambda: holding() or is_decided(), clock, deadline_s=self._timeout_s, poll_s=_POLL_S)
+        poll(is_decided, clock, deadline_s=self._timeout_s, poll_s=_POLL_S)
         return poll(holding, clock, deadline_s=_LINGER_S, poll_s=_POLL_S)
 
     def _kill(self, tap: Tap) -> None:

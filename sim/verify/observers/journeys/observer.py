@@ -37,7 +37,7 @@ from sim.verify.observers.journeys.path import JourneyPath, path_of, paths_of
 from sim.verify.observers.journeys.reach import Reach, Refusal, refusal_of
 from sim.verify.observers.journeys.resuming import Resumption
 from sim.verify.observers.journeys.secret_values import values_from_secrets
-from sim.verify.observers.journeys.settling import Patience, Settler
+from sim.verify.observers.journeys.settling import LossWait, Settler
 from sim.verify.observers.journeys.site import ClusterSite
 from sim.verify.observers.journeys.sole_store import sole_store_of
 from sim.verify.observers.journeys.surroundings import read_surroundings
@@ -87,14 +87,14 @@ class WorkingJourney:
         only_passes_them = workload.id in self.path.entries | self.path.workers and bool(self.settler.baseline.stores)
         return has_a_store or (workload.id in self.path.workloads and not only_passes_them)
 
-    def patience_after(self, turn: Disturbance) -> Patience:
+    def loss_wait_after(self, turn: Disturbance) -> LossWait:
         """Nobody calls a worker, and only sim calls an entry, so no other program retries what died with them."""
         if turn.recorder.part in ops.OF_OLD_CLUSTER:
-            return Patience.WAITS
+            return LossWait.AT_ONCE
         facts, hit = turn.facts, self.path.workloads.intersection(workload.id for workload in turn.targets)
         uncalled = self.path.workers | self.path.entries if facts.aims_at_a_write else self.path.workers
         have_died = facts.kills_process or facts.replaces_pod or facts.aims_at_a_write
-        return Patience.NONE if have_died and hit and hit <= uncalled else Patience.UNTIL_ONE_IS_LOST
+        return LossWait.LATER if have_died and hit and hit <= uncalled else LossWait.UNTIL_ONE_IS_LOST
 
     def is_flowing(self) -> bool:
         """Whether one of the next writes in the background arrives in time."""
@@ -368,7 +368,7 @@ class Journeys(TurnObserver):
             count = replace(count, refusal=running.resumption.why_refused(turn))
             running.has_stopped = bool(count.refusal)
             on_wait = partial(self._say_remaining, turn, running)
-            settled = settler.count(turn.recorder, on_wait, patience=running.patience_after(turn))
+            settled = settler.count(turn.recorder, on_wait, loss_wait=running.loss_wait_after(turn))
             running.has_stopped = not settled.is_flowing or bool(count.refusal)
         except SimError as error:
             self.platform.cluster.raise_if_stopped()

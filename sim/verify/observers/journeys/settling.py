@@ -47,12 +47,12 @@ _ONLY_A_PART = "sim would count what a list leaves out as lost; use {id} or a fi
 _NO_BACKLOG = Backlog("", waiting=0, in_flight=0, consumers=0, position=0)
 
 
-class Patience(Enum):
-    """Whether a count waits for missing writes that no queue has. Otherwise ``Settler.settle`` does, later."""
+class LossWait(Enum):
+    """When sim waits for missing writes that no queue has: in the count, or later in ``Settler.settle``."""
 
-    WAITS = auto()
+    AT_ONCE = auto()
     UNTIL_ONE_IS_LOST = auto()
-    NONE = auto()
+    LATER = auto()
     """The only programs that could have held them are dead."""
 
 
@@ -118,7 +118,7 @@ class Settler:
         recorder: Recorder,
         on_wait: Callable[[int], None] = lambda _remaining: None,
         *,
-        patience: Patience = Patience.WAITS,
+        loss_wait: LossWait = LossWait.AT_ONCE,
     ) -> Settled:
         """Raises SimError if the writes cannot be counted. ``on_wait`` is told now and then how many are missing."""
         clock = recorder.clock
@@ -130,7 +130,7 @@ class Settler:
             count.read(self._at_most(_MAX_READS, self.arrived))
         has_waited = bool(count.missing())
         count.wait(_QUIET_S + self.baseline.latency_s)
-        is_flowing = self._decide_on_missing(count, recorder, patience) if count.missing() else True
+        is_flowing = self._decide_on_missing(count, recorder, loss_wait) if count.missing() else True
         if has_waited:  # a redelivery may have repeated one that had already been read
             count.read(list(dict.fromkeys([*new_ids, *count.missing()])))
         unfinished = self._unfinished(count) if count.missing() else []
@@ -170,7 +170,7 @@ class Settler:
         self._pending = sorted({*self._pending, *count.missing()})
         self._due_s = max(self._due_s, site.clock.now_s() + self._timeout_s(LOSS_TIMEOUT_S) * site.pause(0.0))
 
-    def _may_postpone(self, recorder: Recorder, patience: Patience) -> bool:
+    def _may_postpone(self, recorder: Recorder, loss_wait: LossWait) -> bool:
         """A later drill could destroy a write that a program has in its memory, and this one would get the blame.
 
         That does not matter once the journey is known to lose writes, which earlier ones may show sooner.
@@ -178,12 +178,12 @@ class Settler:
         """
         if self.writer.session.browser.site.unsearched:
             return False
-        if patience is Patience.UNTIL_ONE_IS_LOST:
+        if loss_wait is LossWait.UNTIL_ONE_IS_LOST:
             self.settle(recorder)
             return LOSS_TIMEOUT_S in self.in_vain
-        return patience is Patience.NONE
+        return loss_wait is LossWait.LATER
 
-    def _decide_on_missing(self, count: _Count, recorder: Recorder, patience: Patience) -> bool:
+    def _decide_on_missing(self, count: _Count, recorder: Recorder, loss_wait: LossWait) -> bool:
         """Sends further writes, and waits for all. Returns whether those have arrived.
 
         If they have, the missing ones are not merely behind in a queue. Raises SimError if no source can be trusted.
@@ -209,7 +209,7 @@ class Settler:
         if is_flowing and roles - {LocationRole.QUEUED}:
             timeout_s = _REDELIVERY_TIMEOUT_S
         if is_flowing and not self._has_vanished(count):
-            if timeout_s == LOSS_TIMEOUT_S and count.missing() and self._may_postpone(recorder, patience):
+            if timeout_s == LOSS_TIMEOUT_S and count.missing() and self._may_postpone(recorder, loss_wait):
                 self._postpone(count)
                 return True
             count.wait(self._timeout_s(timeout_s))

@@ -48,7 +48,8 @@ class UnansweredWrites:
                 self._record(recorder, write_id, places)
             if is_due or (places and not is_half_done):
                 del self._due_s[write_id]
-                self._half_done.update([write_id] if is_half_done else ())
+            if is_due and is_half_done:
+                self._half_done.add(write_id)
         for write_id in sorted(self._half_done):
             if (places := self._places_with(write_id)) and all(places.values()):
                 self._record(recorder, write_id, places)
