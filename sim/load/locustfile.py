@@ -35,7 +35,7 @@ from sim.documented.load.journeys import MIX, journeys_document, journeys_from
 from sim.documented.load.mix import fitted_mix, wanted_shares
 from sim.documented.load.people import People
 from sim.documented.load.shop_user import SharedState
-from sim.documented.load.shop_worker import ShopUser, listen
+from sim.documented.load.shop_worker import LISTENING, ShopUser, listen
 from sim.documented.load.target import target_at, target_of_stack
 from sim.documented.seeding.client import checked_url
 from sim.documented.servers.gateway.client import UrlGateway
@@ -73,9 +73,13 @@ def on_init(environment: Environment, **_: Any) -> None:
     ShopUser.shared = SharedState(People.nobody(), {"browse": 1.0}, "0", 0)
     given = environment.parsed_options
     if isinstance(environment.runner, WorkerRunner):
-        listen(environment, _ORDERS)
         environment.runner.register_message(_TEST, lambda msg, **_: _TESTS.append(dict(msg.data)))
-    elif given is not None and given.stack:
+        listen(environment, _ORDERS)
+        return
+    if isinstance(environment.runner, MasterRunner):
+        # The message is meant for sim's master. Locust's would warn of an unknown one.
+        environment.runner.register_message(LISTENING, lambda **_: None)
+    if given is not None and given.stack:
         try:
             environment.host = given.host = target_of_stack(given.stack).url
         except SimError as error:

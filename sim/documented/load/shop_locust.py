@@ -28,7 +28,18 @@ from gevent.queue import Queue
 from locust.env import Environment
 
 from sim.clock import SystemClock
-from sim.documented.load.shop_worker import GRACE_S, ORDER, PART, PLAY, STOP, ShopUser, listen, play, take_order
+from sim.documented.load.shop_worker import (
+    GRACE_S,
+    LISTENING,
+    ORDER,
+    PART,
+    PLAY,
+    STOP,
+    ShopUser,
+    listen,
+    play,
+    take_order,
+)
 from sim.load.child_process import die_with_parent, raise_priority
 from sim.support.waiting import poll
 
@@ -111,6 +122,8 @@ def _master(order: dict[str, Any]) -> Iterator[_Player | str]:
     environment = Environment(user_classes=[ShopUser], host=order["host"])
     number = int(port) or _free_port()
     runner = environment.create_master_runner(host, number)
+    listening: set[str] = set()
+    runner.register_message(LISTENING, lambda msg, **_: listening.add(msg.node_id))
     local = [_worker(_LOOPBACK if host in _EVERYWHERE else host, number) for _ in range(order["own"])]
     parts: Queue[dict[str, Any]] = Queue()
     runner.register_message(PART, lambda msg, **_: parts.put(dict(msg.data)))
@@ -130,11 +143,8 @@ def _master(order: dict[str, Any]) -> Iterator[_Player | str]:
         return came if len(came) == order["workers"] else []
 
     try:
-        yield (
-            player
-            if _wait_for_workers(runner, order)
-            else f"{runner.worker_count} of {order['workers']} workers joined"
-        )
+        started = _start_workers(runner, listening, order)
+        yield player if started else f"{len(listening)} of {order['workers']} workers joined"
     finally:
         with gevent.Timeout(2.0, exception=False):
             runner.quit()
@@ -143,15 +153,17 @@ def _master(order: dict[str, Any]) -> Iterator[_Player | str]:
             process.wait()
 
 
-def _wait_for_workers(runner: Any, order: dict[str, Any]) -> bool:
+def _start_workers(runner: Any, listening: set[str], order: dict[str, Any]) -> bool:
     """Waits for every worker, sends each its configuration, and waits until all users have started."""
     clock = SystemClock()
-    if not poll(
-        lambda: bool(runner.worker_count >= order["workers"]), clock, deadline_s=_JOIN_DEADLINE_S, poll_s=_POLL_S
-    ):
+
+    def joined() -> list[str]:
+        return sorted(worker.id for worker in runner.clients.ready if worker.id in listening)
+
+    if not poll(lambda: len(joined()) >= order["workers"], clock, deadline_s=_JOIN_DEADLINE_S, poll_s=_POLL_S):
         return False
-    for number, worker in enumerate(sorted(runner.clients.ready, key=lambda w: w.id)):
-        runner.send_message(ORDER, {**order, "number": number}, worker.id)
+    for number, worker_id in enumerate(joined()):
+        runner.send_message(ORDER, {**order, "number": number}, worker_id)
     runner.start(order["users"], spawn_rate=order["users"])
     return poll(lambda: bool(runner.user_count >= order["users"]), clock, deadline_s=_SPAWN_DEADLINE_S, poll_s=_POLL_S)
 

@@ -16,8 +16,10 @@ from sim.documented.load.people import People
 from sim.documented.load.shop_user import SharedState, Shopper
 from sim.load.open_loop import Segment
 
-ORDER, PLAY, STOP, PART = "sim-order", "sim-play", "sim-stop", "sim-part"
-"""Messages between master and workers: the configuration, a segment to run, a stop request, and the results."""
+ORDER, PLAY, STOP = "sim-order", "sim-play", "sim-stop"
+"""The master's messages: the configuration, a segment to run, and a stop request."""
+LISTENING, PART = "sim-listening", "sim-part"
+"""A worker's messages: that it understands the master's, and its results."""
 GRACE_S = 11.0
 """How long to wait for responses after a segment: slightly longer than a request's timeout."""
 
@@ -66,3 +68,5 @@ def listen(environment: Environment, orders: list[dict[str, Any]]) -> None:
     runner.register_message(ORDER, on_order)
     runner.register_message(PLAY, on_play, concurrent=True)
     runner.register_message(STOP, on_stop)
+    # Locust has connected already, and drops a message that arrives before its handler is there.
+    runner.send_message(LISTENING)

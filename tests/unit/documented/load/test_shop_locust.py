@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import subprocess
+import sys
 import urllib.parse
 from dataclasses import replace
 
@@ -113,6 +115,30 @@ def test_two_locust_workers_share_one_schedule_and_give_one_report() -> None:
         report = shop.play(Segment("shared", 40.0, 2.0))
     assert (report.workers, report.due, report.unsent, report.error_count) == (2, 80, 0, 0)
     assert report.rate_per_s == pytest.approx(40.0)
+
+
+_SLOW_WORKER = """
+import sys, gevent
+from locust.env import Environment
+from sim.documented.load.shop_worker import ShopUser, listen
+environment = Environment(user_classes=[ShopUser])
+runner = environment.create_worker_runner("127.0.0.1", int(sys.argv[1]))
+gevent.sleep(1)
+listen(environment, [])
+runner.greenlet.join()
+"""
+
+
+def test_a_worker_that_is_slow_between_connecting_and_listening_still_gets_its_configuration() -> None:
+    with reserved_port() as port, tiny_gateway() as tiny:
+        spec = replace(_LOAD_SPEC, workers=0, remote=1, bind=f"127.0.0.1:{port}")
+        with subprocess.Popen([sys.executable, "-c", _SLOW_WORKER, str(port)]) as worker:
+            try:
+                with locust_shop(tiny.url, spec, SystemClock()) as shop:
+                    report = shop.play(Segment("joined", 40.0, 1.0))
+            finally:
+                worker.kill()
+    assert (report.workers, report.due, report.error_count) == (1, 40, 0)
 
 
 def test_requests_to_an_unreachable_gateway_are_errors_without_passwords() -> None:
