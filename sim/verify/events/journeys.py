@@ -119,6 +119,7 @@ class JourneyRecounted(Event):
     op = ops.JOURNEY_RECOUNT
 
     tallies: tuple[Tally, ...]
+    unfinished: tuple[Unfinished, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)

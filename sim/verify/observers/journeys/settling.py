@@ -155,10 +155,18 @@ class Settler:
         while count.missing() and (left_s := self._due_s - recorder.clock.now_s()) > 0:
             self.writer.session.browser.site.pause(min(left_s, _QUEUE_POLL_S))
             count.read(count.missing())
+        unfinished = []
         if count.missing():
             self.in_vain.add(LOSS_TIMEOUT_S)
-        target = journey_target(self.writer.session.browser.journey.name)
-        recount = JourneyRecounted(target=target, outcome=Outcome.OK, tallies=tuple(count.tallies()))
+            # A queue that shows no ids may have grown by the writes of a later drill.
+            are_all_that_lack = set(self.given_up).issubset(pending)
+            unfinished = [found for found in count.unfinished() if found.ids or are_all_that_lack]
+        recount = JourneyRecounted(
+            target=journey_target(self.writer.session.browser.journey.name),
+            outcome=Outcome.OK,
+            tallies=tuple(count.tallies()),
+            unfinished=tuple(unfinished),
+        )
         recorder.of(ops.SURVIVES).record(recount)
 
     def settle_if_due(self, recorder: Recorder) -> None:
@@ -196,12 +204,13 @@ class Settler:
         probes = self._take_new_ids()
         count.read(probes)
         count.wait(self._timeout_s(_STUCK_TIMEOUT_S), only=probes)
-        is_flowing = bool(probes) and not count.missing(probes)
         count.read(count.ids())
         # No fault has come between the two counts, so what has gone was pushed out by the new writes.
         self.limited |= {source for source, ids in count.whole_by_source().items() if whole_before[source] - ids}
         roles = {unfinished.queue.location.role for unfinished in self._unfinished(count)}
         is_queued = bool(roles)
+        # Where some arrive and no queue has the others, the way is open: those were dropped on it.
+        is_flowing = len(count.missing(probes)) < len(probes) and not (is_queued and count.missing(probes))
         may_be_cut_off = self.baseline.counter.may_show_a_part and probes and not is_flowing and not is_queued
         if may_be_cut_off or self.limited.issuperset(self.baseline.usual):
             raise RigError("only a part of them can be seen", next_step=_ONLY_A_PART)

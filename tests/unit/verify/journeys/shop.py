@@ -73,6 +73,8 @@ class Shop:
     is_stalled: bool = False
     """Its worker does nothing until the shop is installed anew."""
     accepts_writes: bool = True
+    drops_every: int = 0
+    """The web server acknowledges these writes, and does nothing about them."""
     sessions: set[str] | None = None
     """None if it has no login."""
     time_s: float = 0.0
@@ -123,7 +125,8 @@ class Shop:
             return HttpResponse(status=503)
         if encoded.body:
             self.posted.append(note := json.loads(encoded.body)["note"])
-            self.jobs.append(note)
+            if not self.drops_every or len(self.posted) % self.drops_every:
+                self.jobs.append(note)
             self.sleep_s(0.0)
             return HttpResponse(status=202, body=json.dumps({"number": len(self.posted)}).encode())
         note = encoded.target.partition("?note=")[2]

@@ -283,6 +283,17 @@ def test_a_queue_that_never_had_a_write_excuses_no_loss(is_broker, fault, findin
     assert drilled.not_passed() == findings
 
 
+@_QUEUES
+@pytest.mark.parametrize(
+    ("change", "finding"),
+    [({"drops_every": 3}, ("journey-loses-writes", "web")), ({"is_stalled": True}, ("journey-writes-stuck", "worker"))],
+)
+def test_writes_that_others_overtake_are_not_stuck_at_the_worker(is_broker, change, finding):
+    drilled = Drilled(Shop(is_broker=is_broker))
+    drilled.drill("pod killed", [WEB], lambda shop: vars(shop).update(change))
+    assert [found[:2] for found in drilled.not_passed()] == [finding]
+
+
 def test_a_dead_letter_queue_of_the_writes_broker_may_have_them():
     def reject_a_job(shop):
         shop.jobs.pop(0)

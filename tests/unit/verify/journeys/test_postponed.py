@@ -1,5 +1,7 @@
 """A count that does not wait for its missing writes, and the one that settles them."""
 
+import pytest
+
 from sim.verify.observers.journeys.settling import LOSS_TIMEOUT_S, LossWait
 from tests.unit.verify.journeys.shop import STORE, WORKER, Drilled, Shop
 
@@ -29,6 +31,15 @@ def test_a_write_that_turns_up_in_time_is_not_lost():
     drilled.shop.jobs.append(late)
     drilled.settler.settle(drilled.recorder)
     assert drilled.not_passed() == []
+
+
+@pytest.mark.parametrize(("dead_letters", "findings"), [(0, _LOST), (1, [("journey-writes-stuck", "worker", "error")])])
+def test_one_that_has_reached_a_dead_letter_queue_meanwhile_is_stuck(dead_letters, findings):
+    drilled = Drilled(Shop(is_broker=True))
+    drilled.drill("pod killed", [WORKER], lambda shop: shop.jobs.pop(0), loss_wait=LossWait.LATER)
+    drilled.shop.dead_letters = dead_letters
+    drilled.settler.settle(drilled.recorder)
+    assert drilled.not_passed() == findings
 
 
 def test_one_that_turns_up_twice_belongs_to_its_own_drill():

@@ -82,14 +82,16 @@ def balances_of(
 def _with_recount(count: JourneyCounted, recounts: Sequence[JourneyRecounted]) -> JourneyCounted:
     """The count as if it had waited for its missing writes. No fault before the recount could have removed one."""
     recount = next((each for each in recounts if each.t_s >= count.t_s), None)
-    later = {tally.store: tally.found for tally in recount.tallies} if recount else {}
-    if not count.due_s or all(later.get(tally.store, {}).keys().isdisjoint(tally.found) for tally in count.tallies):
+    if recount is None or not count.due_s:
+        return count
+    later = {tally.store: tally.found for tally in recount.tallies}
+    if all(later.get(tally.store, {}).keys().isdisjoint(tally.found) for tally in count.tallies):
         return count
     tallies = []
     for tally in count.tallies:
         found = {entry: max(times, later.get(tally.store, {}).get(entry, 0)) for entry, times in tally.found.items()}
         tallies.append(replace(tally, found=found))
-    return replace(count, tallies=tuple(tallies), due_s=0.0)
+    return replace(count, tallies=tuple(tallies), unfinished=recount.unfinished, due_s=0.0)
 
 
 def balance_of_one_count(
