@@ -4095,6 +4095,48 @@ configs:
           annotations:
             summary: One API response in twenty takes longer than 1 s
             runbook_url: docs/runbooks/alerts.md#slowapiresponse
+        - alert: ServerDown
+          expr: up{job=~"rabbitmq|minio|e-commerce-services"} == 0 or max(rabbitmq_unreachable_cluster_peers_count) > 0
+          for: 2m
+          labels:
+            severity: critical
+          annotations:
+            summary: A RabbitMQ node, the object store or a service does not answer
+            runbook_url: docs/runbooks/alerts.md#serverdown
+        - alert: RabbitMQPublishersBlocked
+          expr: rabbitmq_alarms_memory_used_watermark == 1 or rabbitmq_alarms_free_disk_space_watermark == 1
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: A RabbitMQ node has a memory or disk alarm, so all publishers are blocked
+            runbook_url: docs/runbooks/alerts.md#rabbitmqpublishersblocked
+        - alert: RabbitMQDeadLetters
+          expr: sum(rate(rabbitmq_global_messages_dead_lettered_delivery_limit_total[2m])) > 0 or sum(rate(rabbitmq_global_messages_dead_lettered_rejected_total[2m]))
+            > 0
+          for: 0s
+          labels:
+            severity: warning
+          annotations:
+            summary: Consumers fail on messages, which go to a dead-letter queue
+            runbook_url: docs/runbooks/alerts.md#rabbitmqdeadletters
+        - alert: DependencyFailure
+          expr: service_dependency_up == 0 or rate(service_dependency_rejections_total[2m]) > 0
+          for: 2m
+          labels:
+            severity: warning
+          annotations:
+            summary: A service cannot use its database, broker, cache or bucket
+            runbook_url: docs/runbooks/alerts.md#dependencyfailure
+        - alert: ApiErrors
+          expr: sum by (exported_service) (rate(gateway_http_requests_total{status=~"50[0234]"}[2m])) / sum by (exported_service)
+            (rate(gateway_http_requests_total[2m])) > 0.05
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: More than 5 % of the requests to a service fail
+            runbook_url: docs/runbooks/alerts.md#apierrors
         - alert: CertificateExpired
           expr: max by (sans) (traefik_tls_certs_not_after) < time()
           for: 0s
@@ -4299,6 +4341,48 @@ configs:
           annotations:
             summary: One API response in twenty takes longer than 1 s
             runbook_url: docs/runbooks/alerts.md#slowapiresponse
+        - alert: ServerDown
+          expr: up{job=~"rabbitmq|minio|e-commerce-services"} == 0 or max(rabbitmq_unreachable_cluster_peers_count) > 0
+          for: 2m
+          labels:
+            severity: critical
+          annotations:
+            summary: A RabbitMQ node, the object store or a service does not answer
+            runbook_url: docs/runbooks/alerts.md#serverdown
+        - alert: RabbitMQPublishersBlocked
+          expr: rabbitmq_alarms_memory_used_watermark == 1 or rabbitmq_alarms_free_disk_space_watermark == 1
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: A RabbitMQ node has a memory or disk alarm, so all publishers are blocked
+            runbook_url: docs/runbooks/alerts.md#rabbitmqpublishersblocked
+        - alert: RabbitMQDeadLetters
+          expr: sum(rate(rabbitmq_global_messages_dead_lettered_delivery_limit_total[2m])) > 0 or sum(rate(rabbitmq_global_messages_dead_lettered_rejected_total[2m]))
+            > 0
+          for: 0s
+          labels:
+            severity: warning
+          annotations:
+            summary: Consumers fail on messages, which go to a dead-letter queue
+            runbook_url: docs/runbooks/alerts.md#rabbitmqdeadletters
+        - alert: DependencyFailure
+          expr: service_dependency_up == 0 or rate(service_dependency_rejections_total[2m]) > 0
+          for: 2m
+          labels:
+            severity: warning
+          annotations:
+            summary: A service cannot use its database, broker, cache or bucket
+            runbook_url: docs/runbooks/alerts.md#dependencyfailure
+        - alert: ApiErrors
+          expr: sum by (exported_service) (rate(gateway_http_requests_total{status=~"50[0234]"}[2m])) / sum by (exported_service)
+            (rate(gateway_http_requests_total[2m])) > 0.05
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: More than 5 % of the requests to a service fail
+            runbook_url: docs/runbooks/alerts.md#apierrors
         - alert: CertificateExpired
           expr: max by (sans) (traefik_tls_certs_not_after) < time()
           for: 0s

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import AbstractContextManager, ExitStack, contextmanager
+from functools import partial
 
 from sim.checks import operations as ops
 from sim.documented.checks.alerted import AFTER, DURING
 from sim.documented.checks.blast_radius import KINDS
 from sim.faults.backlog import Backlog
 from sim.faults.crash_loop import CrashLoop
+from sim.faults.dead_letter import DeadLetter
+from sim.faults.disk_full import DiskFull
 from sim.faults.fault import Handle
 from sim.faults.kill import Kill
 from sim.faults.latency import Latency
@@ -127,6 +130,49 @@ def _low_memory_limit(context: ScenarioContext) -> Iterator[bool]:
         context.record(ops.MEMORY, server, outcome, used_bytes=used_bytes, limit_bytes=state.memory_limit_bytes)
 
 
+def _dead_letter(context: ScenarioContext) -> Handle:
+    return DeadLetter(f"sim.alerts.{context.rng.getrandbits(48):012x}").inject(context)
+
+
+@contextmanager
+def _killed(context: ScenarioContext, app: str) -> Iterator[bool]:
+    pods = [server.name for server in context.plan.servers if server.app == app]
+    with ExitStack() as faults:
+        kills = [faults.enter_context(Kill(pod, partial(serves, context, pod)).inject(context)) for pod in pods]
+        yield bool(kills) and all(kills)
+
+
+def _dead_service(key: str) -> Callable[[ScenarioContext], AbstractContextManager[bool]]:
+    return lambda context: _killed(context, context.topology.services[key].name)
+
+
+def _dead_cache(context: ScenarioContext) -> AbstractContextManager[bool]:
+    return _killed(context, context.plan.of_kind("redis")[0].app)
+
+
+def _ask_for_health(context: ScenarioContext, _phase: str) -> None:
+    """As the kubelet does. An idle service would not notice otherwise that its cache is gone."""
+    for pod in context.plan.of_kind("service"):
+        if pod.app == context.topology.services["products"].name:
+            context.servers.service(pod.name).health("ready")
+
+
+def _ask_questions(context: ScenarioContext, _phase: str) -> None:
+    context.servers.gateway().request("GET", KINDS["questions"])
+
+
+def _disk_alarm(context: ScenarioContext) -> Handle:
+    return DiskFull(context.rng.choice(context.plan.of_kind("rabbitmq")).name).inject(context)
+
+
+_outage = partial(AlertCause, fires_s=300.0, clears_s=300.0, inactive_s=300.0)
+OUTAGES = (
+    _outage("RabbitMQDeadLetters", _dead_letter),  # first: the alarm would block its message
+    _outage("ServerDown", _dead_service("contacts")),
+    _outage("ApiErrors", _dead_service("questions"), meanwhile=_ask_questions),
+    _outage("DependencyFailure", _dead_cache, meanwhile=_ask_for_health),
+    _outage("RabbitMQPublishersBlocked", _disk_alarm),
+)
 BACKLOG = AlertCause("RabbitMQBacklog", _backlog, fires_s=480.0, clears_s=120.0)
 MEMORY = AlertCause("HighMemoryUsage", _low_memory_limit, fires_s=480.0, clears_s=120.0, metric=USED)
 # An earlier drill that killed a server three times keeps this one firing for 15 minutes.

@@ -20,6 +20,7 @@ TRIED_BY: Mapping[str, str] = {
     causes.CRASH_LOOP.alert: "alerts/crash-loop",
     causes.BACKLOG.alert: "alerts/broker-backlog",
     causes.SLOW_ANSWERS.alert: "alerts/slow-answers",
+    **dict.fromkeys((cause.alert for cause in causes.OUTAGES), "alerts/outages"),
     DEAD_DATABASE.alert: "failover/database-alert",
     EXPIRED: "edge/certificate-expired",
     REVOKED: "edge/certificate-revoked",

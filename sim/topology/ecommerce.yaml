@@ -534,7 +534,51 @@ monitoring:
         summary: One API response in twenty takes longer than 1 s
         runbook: docs/runbooks/alerts.md#slowapiresponse
         section: "9"
-      - name: CertificateExpired  # not among the document's examples, which promises automatic renewal
+      # The next five are not among the document's examples. Without them, common incidents page nobody (sim drill --exercise).
+      - name: ServerDown
+        severity: critical
+        # A pod that is gone has no target that could be down. The other nodes of the broker still miss it.
+        expr: >-
+          up{job=~"rabbitmq|minio|e-commerce-services"} == 0
+          or max(rabbitmq_unreachable_cluster_peers_count) > 0
+        for: 2m
+        summary: A RabbitMQ node, the object store or a service does not answer
+        runbook: docs/runbooks/alerts.md#serverdown
+        section: "9"
+      - name: RabbitMQPublishersBlocked
+        severity: critical
+        expr: rabbitmq_alarms_memory_used_watermark == 1 or rabbitmq_alarms_free_disk_space_watermark == 1
+        for: 1m
+        summary: A RabbitMQ node has a memory or disk alarm, so all publishers are blocked
+        runbook: docs/runbooks/alerts.md#rabbitmqpublishersblocked
+        section: "9"
+      - name: RabbitMQDeadLetters
+        severity: warning
+        expr: >-
+          sum(rate(rabbitmq_global_messages_dead_lettered_delivery_limit_total[2m])) > 0
+          or sum(rate(rabbitmq_global_messages_dead_lettered_rejected_total[2m])) > 0
+        for: 0s
+        summary: Consumers fail on messages, which go to a dead-letter queue
+        runbook: docs/runbooks/alerts.md#rabbitmqdeadletters
+        section: "9"
+      - name: DependencyFailure
+        severity: warning
+        expr: service_dependency_up == 0 or rate(service_dependency_rejections_total[2m]) > 0
+        for: 2m
+        summary: A service cannot use its database, broker, cache or bucket
+        runbook: docs/runbooks/alerts.md#dependencyfailure
+        section: "9"
+      - name: ApiErrors
+        severity: critical
+        # 501 is the answer of a service that is only planned.
+        expr: >-
+          sum by (exported_service) (rate(gateway_http_requests_total{status=~"50[0234]"}[2m]))
+          / sum by (exported_service) (rate(gateway_http_requests_total[2m])) > 0.05
+        for: 1m
+        summary: More than 5 % of the requests to a service fail
+        runbook: docs/runbooks/alerts.md#apierrors
+        section: "9"
+      - name: CertificateExpired  # nor is this, as the document promises automatic renewal
         severity: critical
         # Traefik keeps exporting the expiry of a certificate that it has replaced, so only each host's latest counts.
         expr: max by (sans) (traefik_tls_certs_not_after) < time()
@@ -542,7 +586,7 @@ monitoring:
         summary: A certificate has expired, and clients reject it
         runbook: docs/runbooks/alerts.md#certificateexpired
         section: "3"
-      - name: CertificateRevoked  # not among them either
+      - name: CertificateRevoked
         severity: critical
         # An ACME authority moves the renewal window of a certificate that it revokes into the past.
         expr: certificate_renewal_window_end_timestamp_seconds < time()
@@ -649,7 +693,8 @@ security:
       - {name: allow-gateway-to-broker, from: [gateway], to: [broker], ports: [5672], resolves: C12, section: "3"}
       - {name: allow-monitoring-scrape, from: [prometheus], to: [metrics-endpoints], ports: [9090], section: "10"}
       - {name: allow-broker-monitoring, from: [monitoring-namespace], to: [broker], ports: [15672, 15692], section: "6"}
-      - {name: allow-broker-cluster, from: [broker-nodes], to: [broker-nodes], ports: [25672, 4369], section: "6"}
+      # The other nodes connect to a running rabbitmqctl, on the first free port from 35672. Without that, list_queues times out.
+      - {name: allow-broker-cluster, from: [broker-nodes], to: [broker-nodes], ports: [25672, 4369, 35672, 35673], section: "6"}
       - {name: allow-cache-users, from: [cache-users], to: [cache], ports: [6379], resolves: C4, section: "8"}
       - {name: allow-bucket-users, from: [bucket-users], to: [object-store], ports: [9000], resolves: C4, section: "7"}
       - {name: allow-log-shipping, from: [fluentbit], to: [cache], ports: [6379], resolves: C13, section: "9"}

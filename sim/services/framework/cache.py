@@ -5,6 +5,7 @@ Redis is one server or a cluster. On a cluster, deleting several keys is not ato
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable
 from random import Random
 from typing import Any, Final, TypeVar
@@ -23,6 +24,7 @@ from sim.services.framework.telemetry.span_conventions import redis_command
 from sim.services.framework.telemetry.spans import SpanKind, operation
 
 _TIMEOUT_S: Final = 0.5
+_LOG_INTERVAL_S: Final = 30.0
 _DOWN: Final = (
     redis.ConnectionError,
     redis.TimeoutError,
@@ -64,6 +66,9 @@ class RedisCache:
             ClusterConnection(settings.cluster, options) if settings.cluster else _ServerConnection(settings, options)
         )
         self.dependency = Dependency("cache", self._connection.check, required=False, log=log, random=random)
+        self.on_rejection: Callable[[], None] = lambda: None
+        self._log = log
+        self._next_log_s = 0.0
 
     def get(self, key: str) -> bytes | None:
         found: bytes | None = self._do("GET", lambda client: client.get(self._prefix + key))
@@ -93,6 +98,13 @@ class RedisCache:
             raise CacheGone(str(error)) from error
         except redis.ResponseError as error:
             # Out of memory, no permission: unusable, but a new connection would not help.
+            self._report_rejection(command, error)
             raise CacheGone(str(error)) from error
         self.dependency.proved()
         return value
+
+    def _report_rejection(self, command: str, error: redis.ResponseError) -> None:
+        self.on_rejection()
+        if time.monotonic() >= self._next_log_s:
+            self._next_log_s = time.monotonic() + _LOG_INTERVAL_S
+            self._log("warning", "cache rejected a command", command=command, reason=str(error)[:300])

@@ -12,6 +12,8 @@ from sim.topology.validation.findings import TopologyFinding
 
 _HEALTH_PATH = "/health"
 
+_RABBITMQCTL_PORTS = range(35672, 35683)
+
 
 def remarks(topology: Topology) -> Iterator[TopologyFinding]:
     """All warnings, in the order of the file."""
@@ -53,7 +55,7 @@ def _ports(topology: Topology) -> Iterator[TopologyFinding]:
         "own-database": {topology.database_server.port},
         "databases": {topology.database_server.port},
         "broker": {broker.amqp_port, broker.management_port, broker.metrics_port},
-        "broker-nodes": {broker.distribution_port, broker.epmd_port, broker.amqp_port},
+        "broker-nodes": {broker.distribution_port, broker.epmd_port, broker.amqp_port, *_RABBITMQCTL_PORTS},
         "cache": {topology.cache.port} if topology.cache else set(),
         "object-store": {store.api_port, store.console_port},
         "gateway": {gateway.http_port, gateway.metrics_port},

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any
 
 from sim.servers.protocols.monitoring_protocol import Delivery
@@ -16,6 +17,7 @@ _BACKLOG = 1000
 _SLOW_S = 1.0
 _MEMORY_SHARE = 0.8
 _RESTARTS_RANGE_S = 900.0
+_RATE_RANGE_S = 120.0
 
 
 class FakeRules:
@@ -41,15 +43,20 @@ class FakeRules:
         self._since_s: dict[str, float] = {}
         self._reported: dict[str, str] = {}
         self.holds: dict[str, Callable[[], bool]] = {
-            "mysql_up": self._database_away,
+            "mysql_up": partial(self._is_away, "mysql"),
             "rabbitmq_queue_messages_ready": self._messages_wait,
             "gateway_http_request_duration_seconds": self._answers_are_slow,
             "process_start_time_seconds": self._somebody_keeps_starting,
             "container_memory_working_set_bytes": self._memory_is_short,
+            "rabbitmq_unreachable_cluster_peers_count": partial(self._is_away, "rabbitmq", "object-store", "service"),
+            "rabbitmq_alarms_": lambda: any(processes[spec.name].disk_full for spec in plan.of_kind("rabbitmq")),
+            "dead_lettered_rejected": lambda: processes.clock.now_s() - broker.dead_lettered_s < _RATE_RANGE_S,
+            "service_dependency_up": partial(self._is_away, "mysql", "redis", "object-store"),
+            "gateway_http_requests_total": partial(self._is_away, "service"),
         }
 
-    def _database_away(self) -> bool:
-        return not all(self._processes.answers(spec.name) for spec in self._plan.of_kind("mysql"))
+    def _is_away(self, *kinds: str) -> bool:
+        return not all(self._processes.answers(spec.name) for spec in self._plan.servers if spec.kind in kinds)
 
     def _messages_wait(self) -> bool:
         return sum(len(queue.messages) for queue in tuple(self._broker.queues.values())) > _BACKLOG

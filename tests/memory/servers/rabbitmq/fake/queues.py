@@ -81,6 +81,7 @@ class FakeBroker:
         self.processes = processes
         self.election_s = election_s
         self.nodes = {spec.name: boot_node(spec) for spec in specs}
+        self.dead_lettered_s = float("-inf")
         self.check_passwords = True
         self.return_unroutable = True
         self.net = FakePartitions(processes, {name: node.settings for name, node in self.nodes.items()})
@@ -228,6 +229,7 @@ class FakeBroker:
         return policy_in_force(self.policies, queue.name, queue.type).get(name)
 
     def dead_letter(self, queue: FakeQueue, message: FakeMessage) -> None:
+        self.dead_lettered_s = self.processes.clock.now_s()
         exchange = self._setting(queue, "dead-letter-exchange")
         key = str(self._setting(queue, "dead-letter-routing-key") or queue.name)
         sure = dead_letter_strategy(queue.arguments, policy_in_force(self.policies, queue.name)) == AT_LEAST_ONCE

@@ -61,9 +61,11 @@ class Workload:
             name = "gateway_http_request_duration_seconds"
             answered = self.answered or {_UNROUTED: Tally()}
             times = "".join(_lines(name, f'service="{key}"', tally) for key, tally in sorted(answered.items()))
+            passed_on = self.passed_on or {(_UNROUTED, 404): 0}
+            times += 'service_dependency_up{dependency="rabbitmq"} 1\n'
             return times + "".join(
                 f'gateway_http_requests_total{{service="{service}",status="{status}"}} {count}\n'
-                for (service, status), count in sorted(self.passed_on.items())
+                for (service, status), count in sorted(passed_on.items())
             )
         times = _lines("service_request_duration_seconds", 'route="any"', self.handled.get(pod, Tally()))
         return times + "".join(
