@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass
 
 from sim.checks import operations as ops
 from sim.documented.checks.alerted import AFTER, BEFORE, DURING, FIRING, INACTIVE, RESOLVED
+from sim.documented.servers.prometheus.alerts import about_platform
 from sim.errors import SimError
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
 from sim.servers.protocols.monitoring_protocol import MetricsServer
 from sim.support.waiting import poll
-from sim.topology.model import Topology
 
 _NOTIFICATION_DEADLINE_S = 30.0
 _POLL_S = 1.0
@@ -62,12 +62,6 @@ def see_alerts(context: ScenarioContext, *causes: AlertCause) -> None:
     _record_states(context, AFTER, INACTIVE, clearing)
     for cause in clearing:
         _record_channels(context, cause, RESOLVED, heard[cause.alert])
-
-
-def about_platform(topology: Topology, alerts: Iterable[Mapping[str, str]]) -> list[Mapping[str, str]]:
-    """Leaves out the alerts about the machine that it all runs on."""
-    jobs = {job.name for job in topology.monitoring.prometheus.scrape_jobs if job.target == "node"}
-    return [labels for labels in alerts if labels.get("job") not in jobs]
 
 
 def is_unevaluated(prometheus: MetricsServer, alert: str) -> bool:

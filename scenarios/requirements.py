@@ -48,6 +48,8 @@ REQUIREMENTS: Mapping[str, tuple[Requirement, ...]] = {
     "edge/ban-passwords": services("auth"),
     "alerts/at-once": (alert("HighMemoryUsage", USED),),
     "alerts/broker-backlog": (alert("RabbitMQBacklog"),),
+    "alerts/incidents": (alert("ServerDown"),),
+    "alerts/outages": (alert("ServerDown"), uses_cache("products"), *services("contacts", "questions", "products")),
     "alerts/crash-loop": (alert("CrashLoop"),),
     "alerts/slow-answers": (alert("SlowApiResponse"), *services("questions")),
     "observability/board-overview": services("questions"),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 
 from sim.documented.journeys.declared import journeys_of, journeys_through, services_called, services_under_test
+from sim.faults.table import FaultRequest
 from sim.scenario import Scenario
 from sim.topology.model import Topology
 from sim.topology.programs import programs
@@ -20,6 +21,7 @@ from .edge import table as edge
 from .effects import with_effect
 from .failover import own_service as service_failover
 from .failover import table as failover
+from .failover.chosen import fault_drill
 from .isolation import own_service as service_isolation
 from .isolation import table as isolation
 from .kubernetes import table as kubernetes
@@ -69,7 +71,8 @@ def scenarios_for(topology: Topology) -> Mapping[str, Scenario]:
 def possible_scenarios(topology: Topology) -> Mapping[str, Scenario]:
     """Every scenario that a run of this topology may have had, whatever its images and its project's settings were."""
     keys = tuple(programs(topology))
-    return _table(topology, keys, dict.fromkeys(keys, ()), keys)
+    any_fault = fault_drill(FaultRequest("kill", ()))  # its judge is the same for each
+    return {**_table(topology, keys, dict.fromkeys(keys, ()), keys), any_fault.name: any_fault}
 
 
 def _table(

@@ -76,7 +76,7 @@ class ScenarioContext:
     ``parameters`` are the scenario's own, with this run's values. ``reset`` restores the stack's state just after
     startup and returns why that failed, else nothing; it is None where the stack belongs to the user. ``meter``
     measures what the run loses to other work on this machine. ``attempt`` is 2 or 3 when that work has left the
-    one before undecided.
+    one before undecided. ``chosen_server``: the one that ``sim drill`` names, if any.
     """
 
     scenario: str
@@ -95,6 +95,7 @@ class ScenarioContext:
     meter: Meter = field(default_factory=NoMeter)
     attempt: int = 1
     targets: LoadTargets = field(default_factory=LoadTargets)
+    chosen_server: str = ""
 
     @property
     def cluster(self) -> ClusterUnderTest:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:  # type checkers do not follow __path__, and know the modules by their folder's name
     from scenarios.alerts.coverage import coverage
+    from scenarios.failover.chosen import fault_drill, kind_to_choose, lasting, on_server
     from scenarios.table import SCENARIOS, possible_scenarios, scenarios_for
     from scenarios.throughput.capacity_model import capacity_model
     from scenarios.throughput.checks.capacity_model import judge_capacity_model
@@ -22,7 +23,11 @@ __all__ = [
     "SCENARIOS",
     "capacity_model",
     "coverage",
+    "fault_drill",
     "judge_capacity_model",
+    "kind_to_choose",
+    "lasting",
+    "on_server",
     "people_for",
     "possible_scenarios",
     "requests_of",
@@ -34,6 +39,7 @@ _DEFINED_IN = {
     "SCENARIOS": "table",
     "scenarios_for": "table",
     "possible_scenarios": "table",
+    **dict.fromkeys(("fault_drill", "kind_to_choose", "lasting", "on_server"), "failover.chosen"),
     "coverage": "alerts.coverage",
     "capacity_model": "throughput.capacity_model",
     "judge_capacity_model": "throughput.checks.capacity_model",

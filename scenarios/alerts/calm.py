@@ -9,12 +9,12 @@ from typing import Any
 from sim.checks import operations as ops
 from sim.documented.checks.alerted import FIRING
 from sim.documented.checks.facts import ask
+from sim.documented.servers.prometheus.alerts import about_platform
 from sim.scenario import ScenarioContext
 from sim.servers.protocols.monitoring_protocol import MetricsServer
 from sim.services.alert_sink.restarts import METRIC as RESTARTS
 from sim.support.waiting import poll
 
-from ..alerting import about_platform
 from .coverage import untested
 
 _QUIET_S = 120.0

@@ -6,6 +6,9 @@ same time (``alerts/at-once``). ``failover/database-alert`` tries the alert for 
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from functools import partial
+
 from sim.documented.checks.alerted import Shown, judge_alerted, slow_answers
 from sim.scenario import Capability, Scenario, ScenarioContext
 from sim.topology.plan.model import ServerKind
@@ -18,6 +21,8 @@ from . import causes
 from .calm import record_alerts
 from .checks.at_once import judge_each, short_of_memory
 from .checks.calm import judge_calm
+from .checks.incidents import judge_incidents
+from .incidents import record_incidents
 
 _MONITORING: tuple[ServerKind, ...] = ("prometheus", "alertmanager", "alert-sink")
 _RULES = "Prometheus documentation, Alerting rules"
@@ -26,9 +31,9 @@ _AT_ONCE = (causes.MEMORY, causes.BACKLOG, DEAD_DATABASE)
 """These resolve soon. The alert for a crash loop would go on for a quarter of an hour, into the next scenario."""
 
 
-def _see_at_once(context: ScenarioContext) -> None:
+def _see_known(wanted: Sequence[AlertCause], context: ScenarioContext) -> None:
     known = {rule.name for rule in context.topology.monitoring.prometheus.rules}
-    see_alerts(context, *(cause for cause in _AT_ONCE if cause.alert in known))
+    see_alerts(context, *(cause for cause in wanted if cause.alert in known))
 
 
 def _scenario(
@@ -78,7 +83,7 @@ _CLAIMS = (
             "reaches its own receiver once, and resolves.",
             section="9",
             needs=(*_FAULT_TARGETS, *_MONITORING),
-            run=_see_at_once,
+            run=partial(_see_known, _AT_ONCE),
             judge=judge_each(
                 {
                     cause.alert: judge_alerted(
@@ -92,6 +97,33 @@ _CLAIMS = (
             source=f"{_RULES}; Alertmanager documentation, Grouping and High availability",
             parameters={"fires_within_s": causes.MEMORY.fires_s, "clears_within_s": causes.MEMORY.clears_s or 0.0},
             expected_duration_s=420.0,
+            tolerates_load=True,
+            self_contained=True,
+        )
+    ),
+    Scenario(
+        name="alerts/incidents",
+        claim="For each incident of an exercise, Prometheus evaluates an alert that pages a person.",
+        section="9",
+        needs=("prometheus",),
+        run=record_incidents,
+        judge=judge_incidents,
+        essential=False,
+        source=_RULES,
+        tolerates_load=True,
+    ),
+    with_restore(
+        Scenario(
+            name="alerts/outages",
+            claim="When services and the cache are down, a message is rejected and the broker blocks publishers, each "
+            "alert fires, reaches its own receiver, and resolves.",
+            section="9",
+            needs=("gateway", "service", "mysql", "rabbitmq", "redis", *_MONITORING),
+            run=partial(_see_known, causes.OUTAGES),
+            judge=judge_each({cause.alert: judge_alerted(cause.alert) for cause in causes.OUTAGES}),
+            essential=False,
+            source=_RULES,
+            expected_duration_s=330.0,
             tolerates_load=True,
             self_contained=True,
         )

@@ -11,7 +11,7 @@ from ..alerting import AlertCause, see_alerts
 
 
 def _dead_database(context: ScenarioContext) -> Handle:
-    database = context.rng.choice(context.plan.of_kind("mysql")).name
+    database = context.chosen_server or context.rng.choice(context.plan.of_kind("mysql")).name
     server = context.servers.sql(database)
     return Kill(database, ready=lambda: bool(server.version())).inject(context)
 

@@ -40,6 +40,16 @@ def running_databases(context: ScenarioContext) -> list[Database]:
     return [database for database in context.topology.databases.values() if database.deployment in running]
 
 
+def database_and_control(context: ScenarioContext) -> tuple[Database, Database]:
+    """The one to strike, and another. Raises RigError unless two run."""
+    databases = running_databases(context)
+    if len(databases) < 2:
+        raise RigError("The drill needs two databases, the second for its control.", next_step="start two services")
+    drawn = context.rng.sample(databases, 2)
+    struck = next((one for one in databases if one.deployment == context.chosen_server), drawn[0])
+    return struck, drawn[0] if drawn[1] == struck else drawn[1]
+
+
 def mysql_storage(context: ScenarioContext, database: Database, table: str) -> StorageServer:
     sql = context.servers.sql(database.deployment)
     return StorageServer(
@@ -77,7 +87,7 @@ def kill_under_load(context: ScenarioContext, storage: StorageServer, load: Dril
         unfinished_writes = [_begin(context, storage, f"{load.prefix}-open-{n}") for n in range(load.unfinished)]
         with Kill(storage.server, ready=storage.ready).inject(context) as killed:
             if killed:
-                wait_under_load(context, progress, OUTAGE_S)
+                wait_under_load(context, progress, context.parameters.get("outage_s", OUTAGE_S))
         recover(context, progress)
     take_inventory(context, storage, ops.INVENTORY)
     for ledger_store in unfinished_writes:

@@ -6,7 +6,6 @@ from contextlib import ExitStack
 
 from sim.checks import operations as ops
 from sim.checks.durability import CONTROL_MARK, DurabilityPromise, judge_durability
-from sim.errors import RigError
 from sim.faults.kill import Kill
 from sim.history import Outcome, only
 from sim.load.writing import Entries, writing
@@ -20,9 +19,9 @@ from .durability import (
     DrillLoad,
     StorageServer,
     clear,
+    database_and_control,
     kill_under_load,
     mysql_storage,
-    running_databases,
     take_inventory,
 )
 
@@ -32,10 +31,7 @@ _CUT = 5
 
 
 def _run(context: ScenarioContext) -> None:
-    databases = running_databases(context)
-    if len(databases) < 2:
-        raise RigError("The drill needs two databases, the second for its control.", next_step="start two services")
-    chosen, other = context.rng.sample(databases, 2)
+    chosen, other = database_and_control(context)
     table = f"sim_ledger_{context.rng.getrandbits(48):012x}"
     storage, unsynced = mysql_storage(context, chosen, table), mysql_storage(context, other, table)
     with ExitStack() as cleanup:

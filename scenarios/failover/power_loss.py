@@ -24,7 +24,7 @@ from .broker.broker_drills import (
 from .broker.partition_observations import record_members
 from .checks.broker_drills import Promise
 from .checks.partitions import cluster_is_complete, with_checks
-from .durability import STEADY_S, clear, mysql_storage, recover, running_databases, take_inventory
+from .durability import STEADY_S, clear, database_and_control, mysql_storage, recover, take_inventory
 from .mysql_crash import take_control_inventory
 
 _RATE_PER_S, _WRITERS = 100.0, 4
@@ -36,9 +36,7 @@ _CACHED_S = 2.0
 def _mysql(context: ScenarioContext) -> None:
     """The control loses power at the same moment. It writes its log at each commit, so a kill would take nothing."""
     table = f"sim_ledger_{context.rng.getrandbits(48):012x}"
-    storage, unsynced = (
-        mysql_storage(context, each, table) for each in context.rng.sample(running_databases(context), 2)
-    )
+    storage, unsynced = (mysql_storage(context, each, table) for each in database_and_control(context))
     ready = {each.server: each.ready for each in (storage, unsynced)}
     entries = Entries(ops.WRITE, storage.server, "row", _RATE_PER_S, _WRITERS)
     control = Entries(ops.CONTROL_WRITE, unsynced.server, "control", _RATE_PER_S, 2)

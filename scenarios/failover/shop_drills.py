@@ -13,7 +13,9 @@ from sim.documented.checks import causes
 from sim.documented.checks.blast_radius import BlastLimits, dependent_services, judge_blast_radius, probed_services
 from sim.documented.load.probing import RepeatedRequest, probing
 from sim.errors import RigError, SimError
+from sim.faults.fault import Fault
 from sim.faults.kill import Kill
+from sim.faults.table import FaultRequest, make_fault
 from sim.history import Outcome
 from sim.load.pacing import Progress
 from sim.scenario import Scenario, ScenarioContext
@@ -25,6 +27,7 @@ from ..platform.buying import buying
 from ..platform.selling import Sale
 from ..platform.shoppers import Shopper, enrol
 from .broker.broker_drills import wait
+from .serving import ready
 
 _SHOPPERS = 3
 _STOCK = 20_000
@@ -50,15 +53,15 @@ _BROKER_S = 20.0
 """The outage allowed if clients reconnect to another RabbitMQ node: the same as in the RabbitMQ drills."""
 _EVERYTHING: tuple[ServerKind, ...] = ("gateway", "service", "mysql", "rabbitmq", "redis", "object-store")
 
-Victim = Callable[[ScenarioContext], tuple[str, Callable[[], bool]]]
-"""Selects the server to kill, with a check whether it works again."""
+Victim = Callable[[ScenarioContext], Fault]
+"""Selects the server, and what happens to it."""
 
 
 def _run(context: ScenarioContext, victim: Victim, watched_per_s: float, pause_s: float) -> None:
     sale = Sale.of(context, _STOCK)
-    target, ready = victim(context)
+    fault = victim(context)
     paths = _probed(context)
-    kinds = _watched(context, target, tuple(paths))
+    kinds = _watched(context, fault.target, tuple(paths))
     with ThreadPoolExecutor(2) as pool:
         people = list(pool.map(lambda _: enrol(context), range(_SHOPPERS + 1 + len(kinds))))
     shoppers, (prober, *watching) = people[:_SHOPPERS], people[_SHOPPERS:]
@@ -70,9 +73,9 @@ def _run(context: ScenarioContext, victim: Victim, watched_per_s: float, pause_s
     ):
         _wait_for_first_sale(sale)
         _let_pass(context, _STEADY_S)
-        with Kill(target, ready=ready).inject(context) as killed:
-            if killed:
-                _let_pass(context, _OUTAGE_S)
+        with fault.inject(context) as has_struck:
+            if has_struck:
+                _let_pass(context, context.parameters.get("outage_s", _OUTAGE_S))
             crowd.pause_s = pause_s
         crowd.pause_s = 0.0
         healed_s = context.clock.now_s()
@@ -136,32 +139,32 @@ def _let_pass(context: ScenarioContext, seconds: float) -> None:
 
 
 def _database_of(service: str) -> Victim:
-    def victim(context: ScenarioContext) -> tuple[str, Callable[[], bool]]:
+    def victim(context: ScenarioContext) -> Fault:
         topology = context.topology
         server = topology.databases[str(topology.services[service].database)].deployment
-        return server, lambda: bool(context.servers.sql(server).version())
+        return Kill(server, lambda: bool(context.servers.sql(server).version()))
 
     return victim
 
 
-def _broker_node(context: ScenarioContext) -> tuple[str, Callable[[], bool]]:
+def _broker_node(context: ScenarioContext) -> Fault:
     broker = context.servers.broker()
-    node = context.rng.choice(broker.nodes)
-    return node, lambda: node in broker.running_nodes(node)
+    node = context.chosen_server or context.rng.choice(broker.nodes)
+    return Kill(node, lambda: node in broker.running_nodes(node))
 
 
-def _cache(context: ScenarioContext) -> tuple[str, Callable[[], bool]]:
+def _cache(context: ScenarioContext) -> Fault:
     cache = context.servers.cache()
-    return cache.name, lambda: bool(cache.version())
+    return Kill(cache.name, lambda: bool(cache.version()))
 
 
 def _pod_of(app: Callable[[ScenarioContext], str]) -> Victim:
-    def victim(context: ScenarioContext) -> tuple[str, Callable[[], bool]]:
+    def victim(context: ScenarioContext) -> Fault:
         pods = [server.name for server in context.plan.servers if server.app == app(context)]
         if not pods:
             raise RigError(f"This stack has no pod of {app(context)}.", next_step="start it without --only")
         endpoint = context.servers.service(pods[0])
-        return pods[0], lambda: endpoint.health("ready").accepted
+        return Kill(pods[0], lambda: endpoint.health("ready").accepted)
 
     return victim
 
@@ -201,6 +204,20 @@ _EXACTLY_ONCE_SOURCE = (
     "Transactional outbox and idempotent consumer (microservices.io); Jepsen on indeterminate outcomes"
 )
 _ISOLATION_SOURCE = "Database per service (microservices.io); the document's own isolation of failures"
+
+
+def under_fault(request: FaultRequest) -> Scenario:
+    """Any fault on any server. The document does not say who may suffer from it meanwhile."""
+    return _scenario(
+        "fault",
+        "After the fault every service answers again, and every accepted order is processed once.",
+        "3",
+        lambda context: make_fault(request, context.plan, context.topology, ready(context)),
+        reach=BlastLimits(_AT_ONCE_S, is_confined=False),
+        source=_EXACTLY_ONCE_SOURCE,
+        watched_per_s=_RATE_PER_S,
+    )
+
 
 SCENARIOS: tuple[Scenario, ...] = (
     _scenario(

@@ -213,6 +213,22 @@ def port_option(command: Command) -> Command:
     )(command)
 
 
+def duration_s(_context: click.Context, parameter: click.Parameter, value: str | None) -> float | None:
+    from sim.support.quantities import parse_duration_s  # noqa: PLC0415 - not for --help
+
+    return quantity(parameter, value, parse_duration_s)
+
+
+def quantity(parameter: click.Parameter, value: str | None, parse: Callable[[object], float | int]) -> float | None:
+    if value is None:
+        return None
+    try:
+        return float(parse(value))
+    except ValueError as error:
+        command = click.get_current_context().command_path.partition(" ")[2]
+        raise BadInput(f"{parameter.opts[0]} {value}: {error}.", next_step=f"sim {command} --help") from error
+
+
 def json_option(command: Command) -> Command:
     return click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")(command)
 

@@ -1,8 +1,8 @@
 """``python -m sim.cli.watchdog STACK_ID`` removes a stack when the sim process that owns it dies.
 
 A stack that was kept stays: the faults that the dead process left on it are healed, and its test pods removed. One
-that tests had borrowed gets its data back. Modules are imported only when there is work: while it waits, the watchdog
-uses a few MiB and no CPU.
+that tests or an exercise had borrowed gets its data back. Modules are imported only when there is work: while it waits,
+the watchdog uses a few MiB and no CPU.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ def main() -> None:
     if sys.stdin.buffer.read().endswith(RELEASE):
         return
     _return_borrowed_data(stack_id)
+    _return_data_of_manifests(stack_id)
     _sweep_with_retries(stack_id)
 
 
@@ -38,6 +39,18 @@ def _return_borrowed_data(stack_id: str) -> None:
 
         with suppress(SimError, OSError):  # the next command tries again, and reports it
             finish_return(stack_id, is_late=False, patience_s=RESTART_TIMEOUT_S)
+
+
+def _return_data_of_manifests(stack_id: str) -> None:
+    from sim.errors import SimError  # noqa: PLC0415 - nothing heavy before it is needed
+    from sim.stacks.saved import checkpoints, state  # noqa: PLC0415
+
+    with suppress(SimError, OSError):  # the next command warns of it
+        checkpoint = checkpoints.load(stack_id, checkpoints.SET_ASIDE)
+        if checkpoint and checkpoint.taken_by == checkpoints.BY_EXERCISE and not state.owner_alive(stack_id):
+            from sim.develop.checkpoints.lending import finish_return  # noqa: PLC0415
+
+            finish_return(stack_id)
 
 
 def _sweep_with_retries(stack_id: str) -> None:

@@ -3,19 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager
 
 from sim.documented.containers.data import checkpoints, lending
 from sim.documented.containers.data.configured import ConfiguredServer
-from sim.documented.containers.stack import CLIENTS, DocumentedStack, heal_orphaned_faults, open_stack
-from sim.engine.connection import connect
-from sim.errors import BadInput, RigError, SimError
+from sim.documented.containers.stack import CLIENTS, DocumentedStack
+from sim.errors import BadInput, RigError
 from sim.report.printable import one_line
 from sim.servers.data_parts import Part, RecordedContents
 from sim.stacks.inventory import resolve_stack_id
 from sim.stacks.saved import freshness, state
-from sim.stacks.saved.checkpoints import SET_ASIDE, abandoned_lock, leave_notes, restarting
-from sim.stacks.watchdog import start_watchdog
+from sim.stacks.saved.checkpoints import SET_ASIDE, restarting
 from sim.testing import NO_RESET, QUICK, RESTART
 from sim.testing.platform import Platform
 from sim.testing.resetting import await_services, heal, release_databases, reset_server
@@ -116,29 +114,6 @@ def require_running(stack_id: str, names: Sequence[str]) -> None:
 @contextmanager
 def borrowed_documented(stack_id: str) -> Iterator[BorrowedPlatform]:
     """Tests begin with the data that it has now, and it gets that back after the last."""
-    leave_notes(stack_id, lending.finish_return(stack_id, is_late=True) or ())
-    client = connect()
-    with ExitStack() as borrowed:
-        with restarting(stack_id):
-            borrowed.enter_context(state.ownership(stack_id))
-            if state.borrowed_folder(stack_id).exists():  # this run would overwrite the only copy
-                raise RigError(f"Another test run still uses stack {stack_id}.", next_step="wait for it")
-            watchdog = borrowed.enter_context(start_watchdog(stack_id))
-            borrowed.callback(watchdog.release)
-            abandoned_lock(stack_id).touch()
-            with suppress(SimError):  # the stack is then refused for its faults
-                heal_orphaned_faults(client, stack_id)
-            stack = open_stack(client, stack_id)
-            borrowed.callback(_give_back, stack, borrowed.pop_all())
-            lending.set_aside(stack)
-            _empty_unread_queues(stack)
+    with lending.lent(stack_id) as stack:
+        _empty_unread_queues(stack)
         yield BorrowedPlatform(stack)
-
-
-def _give_back(stack: DocumentedStack, ownership: ExitStack) -> None:
-    """The test processes have ended by now, so what there is to say is left for pytest's summary."""
-    with restarting(stack.id), ownership:
-        try:
-            leave_notes(stack.id, lending.give_back(stack))
-        except SimError as error:
-            leave_notes(stack.id, [f"{lending.failed_return(stack.id)} {error.what} {error.evidence}"])

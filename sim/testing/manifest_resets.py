@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from operator import methodcaller
 
 from sim.cluster.nodes.changes import GONE
+from sim.develop.checkpoints.lending import require_ready
 from sim.develop.checkpoints.resetting import heal
 from sim.develop.data import ROWS
 from sim.develop.stack import ManifestStack
@@ -123,8 +124,3 @@ class Resets:
         for baseline in (*migrated, _WITHOUT_MIGRATION):
             freshness.forget(self.stack.id, baseline)
         self.stack.checkpoints.forget(*migrated)
-
-
-def require_ready(problems: list[str]) -> None:
-    if problems:
-        raise RigError("An application has not started again.", evidence="; ".join(problems), next_step="sim logs NAME")

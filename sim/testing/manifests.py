@@ -6,12 +6,12 @@ import argparse
 import re
 import secrets
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 
+from sim.develop.checkpoints import lending
 from sim.develop.checkpoints.members import beyond_checkpoints
-from sim.develop.checkpoints.resetting import heal
 from sim.develop.opening import open_manifests
 from sim.develop.saved import load_deployment
 from sim.develop.stack import ManifestStack
@@ -20,12 +20,12 @@ from sim.develop.workloads import Workloads
 from sim.errors import BadInput, RigError, SimError
 from sim.manifests.read.chart_options import DEFAULT_RELEASE
 from sim.stacks.inventory import meant_manifests
-from sim.stacks.saved import checkpoints, freshness, state
-from sim.stacks.saved.checkpoints import FIRST_START, SET_ASIDE, restarting
+from sim.stacks.saved import checkpoints
+from sim.stacks.saved.checkpoints import FIRST_START, restarting
 from sim.support.settings.project import Project, find_project
 from sim.support.wording import Say
 from sim.testing import NO_RESET, QUICK, RESTART
-from sim.testing.manifest_resets import Resets, require_ready
+from sim.testing.manifest_resets import Resets
 from sim.testing.platform import Platform, Service
 from sim.topology.plan.model import ServerKind
 from sim.verdict import Fidelity
@@ -136,31 +136,7 @@ def not_held_of(stack_id: str) -> list[str]:
 @contextmanager
 def borrowed_stack(stack_id: str) -> Iterator[ManifestPlatform]:
     """Tests begin with the data that it has now, and it gets that back after the last."""
-    with ExitStack() as borrowed:
+    with lending.lent(stack_id, checkpoints.BY_TESTS, afterwards=lambda stack: Resets(stack).forget()) as stack:
         with restarting(stack_id):
-            stack = open_manifests(stack_id, only_started=True)
-            borrowed.enter_context(state.ownership(stack_id))
-            if warning := freshness.unreturned_data(stack_id):  # this run would overwrite the only copy
-                raise RigError(warning)
-            checkpoints.abandoned_lock(stack_id).touch()
-            heal(stack.checkpoints)
-            borrowed.callback(_give_back, stack, borrowed.pop_all())
-            require_ready(stack.checkpoints.set_aside(checkpoints.BY_TESTS))
             Resets(stack).record_rows()
         yield ManifestPlatform(stack_id)
-
-
-def _give_back(stack: ManifestStack, ownership: ExitStack) -> None:
-    """The test processes have ended by now, so what there is to say is left for pytest's summary."""
-    notes = stack.checkpoints.notes
-    with restarting(stack.id), ownership:
-        try:
-            if SET_ASIDE in checkpoints.names(stack.id):
-                with suppress(SimError):  # a fault that cannot be undone ends with its container
-                    heal(stack.checkpoints)
-                notes += (f"After the tests, {problem}" for problem in stack.checkpoints.give_back())
-            Resets(stack).forget()
-        except SimError as error:
-            notes.append(f"The return has failed. {error.what} {error.evidence}")
-        finally:
-            checkpoints.leave_notes(stack.id, notes)

@@ -75,6 +75,8 @@ class LiveOptions:
     shard: ShardChoice | None = None
     minutes: float | None = None
     """No drill begins that would end later than this after the run's beginning."""
+    fault_duration_s: float | None = None
+    """For how long the drills that hold their fault do so, whatever the clients' probes do."""
     urls: tuple[str, ...] = ()
     """The project's URLs, which the drills request."""
     journeys: tuple[Journey, ...] = ()

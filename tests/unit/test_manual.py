@@ -11,6 +11,7 @@ from sim.verify.drills.table import DRILLS
 
 _ROOT = Path(__file__).resolve().parents[2]
 _README = _ROOT / "README.md"
+_ON_CALL = _ROOT / "docs/guides/on-call.md"
 _FENCED = re.compile(r"^```(\w*)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 
 
@@ -56,7 +57,12 @@ def test_every_link_leads_to_a_file_and_a_heading() -> None:
 
 def test_the_manual_has_at_most_24000_words_outside_the_reference() -> None:
     manual = [page for page in _pages() if _ROOT / "docs" in page.parents and "reference" not in page.parts]
+    manual.remove(_ON_CALL)
     assert sum(len(page.read_text(encoding="utf-8").split()) for page in manual) <= 24_000
+
+
+def test_the_guide_for_exercises_has_at_most_700_words() -> None:
+    assert len(_ON_CALL.read_text(encoding="utf-8").split()) <= 700
 
 
 def test_the_hand_written_reference_has_at_most_28000_words() -> None:

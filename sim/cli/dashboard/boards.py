@@ -4,30 +4,17 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Mapping, Sequence
-from typing import Any, TypeVar
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from sim.documented.boards.asking import choice, values_of
 from sim.documented.boards.time_series import query_panel
 from sim.documented.report.charts.board_panel import DrawnPanel, drawn_panel
+from sim.documented.servers.prometheus.alerts import any_prometheus
 from sim.documented.servers.prometheus.client import PrometheusServer
-from sim.errors import RigError, Unreachable
 from sim.stacks.live_stack import LiveStack
 
 _POINTS = 120
-_T = TypeVar("_T")
-
-
-def any_prometheus(stack: LiveStack, ask: Callable[[PrometheusServer], _T]) -> _T:
-    """The answer of the first replica that gives one. Raises RigError when none does."""
-    silence = "the stack runs none"
-    # A probe finds out much sooner than a query that one hangs.
-    for server in sorted(stack.plan.of_kind("prometheus"), key=lambda server: stack.probe(server)() is not None):
-        try:
-            return ask(stack.servers.client(server.name))
-        except Unreachable as error:
-            silence = error.what
-    raise RigError("Prometheus is not reachable.", evidence=silence, next_step="sim restart prometheus")
 
 
 def values(stack: LiveStack, board: Mapping[str, Any]) -> tuple[str, tuple[str, ...]]:

@@ -7,16 +7,17 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from sim.cli.dashboard.boards import any_prometheus, drawn, values
+from sim.cli.dashboard.boards import drawn, values
 from sim.cli.dashboard.commands import Commands
 from sim.cli.dashboard.logs import log_view, trace_store
-from sim.cli.dashboard.problems import alert_sources, broken_servers, queues_of, worst_first
+from sim.cli.dashboard.problems import broken_servers, queues_of, worst_first
 from sim.cli.dashboard.runs import last_runs
 from sim.cli.dashboard.servers import ServerWatch, restarts
 from sim.develop.opening import predicted_risks_of
 from sim.documented.boards.grafana import board_documents
 from sim.documented.report.failed_requests import traced_view
 from sim.documented.servers.kinds import KINDS
+from sim.documented.servers.prometheus.alerts import alert_sources, any_prometheus
 from sim.documented.servers.rabbitmq.client import RabbitCluster
 from sim.faults.table import ALL_FAULTS, FAULTS
 from sim.policies.matrix import matrix_text
@@ -24,7 +25,7 @@ from sim.policies.table import expected_table
 from sim.report.labels import FIDELITY_MARKS, FIDELITY_WORDS
 from sim.servers.protocols.log_protocol import LEVELS
 from sim.stacks.live_stack import LiveStack
-from sim.stacks.saved import active_faults
+from sim.stacks.saved import exercise
 from sim.stacks.server_rows import ServerRow
 from sim.topology.model import Topology
 from sim.topology.plan.cluster import cluster_of
@@ -142,7 +143,7 @@ def _connections(view: DashboardView, _commands: Commands, _chosen: Mapping[str,
     for server in plan.servers:
         needs[server.app] = sorted({plan.server(pod).app for pod in server.after})
     serving = {row.app for row in view.servers.rows() if row.state in {"ready", "checking"}}
-    faults = active_faults.load(view.stack.id)
+    faults = exercise.visible_faults(view.stack.id)
     troubles = {server.app: fault.fault for fault in faults for server in plan.servers if server.name in fault.targets}
     return {"needs": needs, "troubles": dict.fromkeys(needs.keys() - serving, "down") | troubles}
 
@@ -155,7 +156,12 @@ def _alerts(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str]
 
 
 def _faults(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
-    return {"in_force": active_faults.load(view.stack.id)}
+    stack_id = view.stack.id
+    return {
+        "in_force": exercise.visible_faults(stack_id),
+        "has_exercise": exercise.is_under_way(stack_id),
+        "pages": exercise.pages(stack_id),
+    }
 
 
 def _command(_view: DashboardView, commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:

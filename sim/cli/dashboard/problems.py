@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from sim.stacks.server_rows import ServerRow
 from sim.topology.plan.model import Plan
 
 _WAITING = ("starting", "checking")
-_NAMING_LABELS = ("server", "pod", "container", "instance", "queue", "sans")
-"""The labels by which an alert names its source, the most telling first."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,15 +51,6 @@ def broken_servers(rows: Iterable[ServerRow], plan: Plan) -> list[BrokenServer]:
         waits_for = tuple(needed for needed in plan.server(name).after if needed in states)
         found.append(BrokenServer(name, state, down=state not in _WAITING, needed_by=needed_by, waits_for=waits_for))
     return sorted(found, key=lambda broken: (not broken.down, bool(broken.waits_for)))
-
-
-def alert_sources(alerts: Iterable[Mapping[str, str]]) -> Mapping[str, Sequence[str]]:
-    """Alert → what it is about, from the labels of the active alerts."""
-    found: dict[str, set[str]] = {}
-    for labels in alerts:
-        if source := next((labels[name] for name in _NAMING_LABELS if labels.get(name)), ""):
-            found.setdefault(labels.get("alertname", ""), set()).add(source)
-    return {alert: sorted(sources) for alert, sources in found.items()}
 
 
 def queues_of(depths: Mapping[str, int], consumers: Mapping[str, int]) -> list[Queue]:

@@ -60,7 +60,7 @@ def restore(
     """
     from sim.documented.backup.catalogue import shown  # noqa: PLC0415 - drivers are imported only when needed
     from sim.documented.backup.manifest import read_manifest  # noqa: PLC0415
-    from sim.stacks.saved import state  # noqa: PLC0415
+    from sim.stacks.saved import exercise  # noqa: PLC0415
 
     before_s = _unix_s(at) if at and at != _LATEST else None
     key = places.backup_key(key_file)
@@ -77,7 +77,8 @@ def restore(
     if absent := servers.keys() - {database.server for database in saved}:
         raise BadInput(f"Backup {made.id} does not contain {', '.join(sorted(absent))}.", next_step="sim backup --list")
     began_s = time.monotonic()
-    with state.ownership(target.id), shown_progress(f"restoring {made.id}") as progress:
+    with exercise.ownership(target.id), shown_progress(f"restoring {made.id}") as progress:
+        exercise.note_command(target.id, f"sim restore {made.id} {' '.join(servers)}")
         work = _Restore(target=target, servers=servers, place=place, key=key, made=made, saved=saved, progress=progress)
         recoveries = work.run(before_s, latest=at == _LATEST, copy=not no_copy)
     instants = ", ".join(

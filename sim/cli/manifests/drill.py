@@ -24,11 +24,11 @@ from sim.develop.attaching import describe_to
 from sim.develop.opening import data_at_risk, open_manifests, predicted_risks_of
 from sim.develop.stack import ManifestStack
 from sim.develop.starting import verification_of
-from sim.documented.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown
 from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED, EXIT_UNKNOWN, BadInput
 from sim.faults.fault import INJECT
 from sim.history import Observation, Outcome, read_history
 from sim.report.folders import new_run_directory
+from sim.report.runbook_files import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown
 from sim.result import Step
 from sim.stacks.inventory import meant_manifests
 from sim.stacks.saved import active_faults, cluster_state
@@ -49,6 +49,7 @@ from sim.verify.report.repeat_command import RepeatCommand
 from sim.verify.sources import Sources
 
 _DRILLS = {drill.option: drill for drill in ALL_DRILLS if drill.option != "upgrade"}
+_OF_ANY_LENGTH = ("outage", "hang", "freeze", "429", "503")
 _EXIT_CODES = {Status.PASS: EXIT_PASS, Status.FAIL: EXIT_PLATFORM_FAILED, Status.UNKNOWN: EXIT_UNKNOWN}
 
 
@@ -60,6 +61,7 @@ def list_drills(stack_id: str) -> None:
     for name, drill in _DRILLS.items():
         click.echo(wrapped(drill.does, f"{name:<15}", " " * 15))
     click.echo(f"\nsim drill DRILL runs one on stack {stack_id}; workloads may follow the name.")
+    click.echo("sim drill --exercise causes an incident for a person to repair: sim docs on-call")
 
 
 def require_drillable(stack_id: str, action: str, names: Sequence[str] = (), *, yes: bool) -> ManifestStack:
@@ -77,13 +79,25 @@ def require_drillable(stack_id: str, action: str, names: Sequence[str] = (), *, 
     return stack
 
 
-def run_drill(stack_id: str, name: str, workloads: Sequence[str], *, seed: int | None, reports: Path, yes: bool) -> int:
+def run_drill(
+    stack_id: str,
+    name: str,
+    workloads: Sequence[str],
+    *,
+    lasting_s: float | None,
+    seed: int | None,
+    reports: Path,
+    yes: bool,
+) -> int:
     """Returns the exit code."""
     if not is_drill(name):
         raise BadInput(
             f"Stack {stack_id} runs your manifests, and has no drill {name!r}.", next_step=", ".join(_DRILLS)
         )
     drill = _DRILLS["hang" if name == "pause" else name]
+    if lasting_s and drill.option not in _OF_ANY_LENGTH:
+        what = f"The fault of {name} has its own length."
+        raise BadInput(what, next_step=f"omit --for, or one of {', '.join(_OF_ANY_LENGTH)}")
     stack = require_drillable(stack_id, f"The drill {name}", workloads, yes=yes)
     if (sources := stack.deployment.sources) is None or not sources.base.is_dir():
         raise BadInput(f"The files of stack {stack_id} are not known.", next_step=f"sim up PATH --stack {stack_id}")
@@ -97,6 +111,7 @@ def run_drill(stack_id: str, name: str, workloads: Sequence[str], *, seed: int |
             reuse=True,
             jobs=1,
             complete=True,
+            fault_duration_s=lasting_s,
             drills=(drill.option,),
             workloads=frozenset(stack.workload_called(workload).id for workload in workloads),
             supply=project.supply,

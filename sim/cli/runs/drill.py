@@ -12,38 +12,41 @@ import click
 from rich.console import Console
 
 from sim.cli import options
+from sim.cli.runs.drill_choice import OF_A_SERVICE, DrillPlace, aimed_drill, drills_of, short_name
 from sim.cli.runs.run_view import DRILLS, run_output
 from sim.cli.runs.running_stack import is_on_kubernetes, note_running_stack, running_stack_option
 from sim.cli.runs.runtime import runtime_option
 from sim.cli.terminal.spinner import say
 from sim.documented.backends.preparing import StackOptions
-from sim.documented.backends.table import BACKENDS
 from sim.documented.checks.judging import exit_code
 from sim.documented.record import RECORD_FILE, Record, read_record
-from sim.documented.report.runbook import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown, runbook
+from sim.documented.report.runbook import runbook
 from sim.documented.report.summary import in_memory
 from sim.documented.report.terminal import print_record
 from sim.documented.report.write import PAGE_FILE
 from sim.documented.run.expectation import Accepted
 from sim.documented.run.pipeline import RunRequest, run_scenarios
-from sim.documented.run.selection import select
 from sim.errors import BadInput
+from sim.exercises.incident import known_incidents
 from sim.history import last_attempt, read_history
 from sim.report.printable import shortened
+from sim.report.runbook_files import HTML_FILE, MARKDOWN_FILE, as_html, as_markdown
 from sim.scenario import Scenario
 from sim.scenarios import SCENARIOS, scenarios_for
 from sim.support.durations import estimate_text
 from sim.support.gated_output import write_gated
+from sim.support.quantities import format_duration
 from sim.support.stored_files import HISTORY_FILE, TOPOLOGY_FILE, read_text
 from sim.support.wrapping import wrapped
-from sim.topology.load import parse_topology, read_topology_file
-from sim.topology.programs import GATEWAY_KEY
+from sim.topology.load import parse_topology
 from sim.verdict import Status
 
 _RUNS_READ = 20
-_OF_A_SERVICE = "service-"
+_LONGEST_FAULT_S = 600.0
+"""A customer's token lasts 15 minutes."""
+_LONGEST_EXERCISE_S = 8 * 3600.0
 _HEADINGS = {
-    "Your services": (_OF_A_SERVICE,),
+    "Your services": (OF_A_SERVICE,),
     "Start here": ("broker-leader ", "mysql-commits ", "shop-gateway "),
     "RabbitMQ and its clients": ("broker-", "consumer-"),
     "MySQL, Redis, object store": ("mysql-", "cache-", "object-store-"),
@@ -55,7 +58,7 @@ _HEADINGS = {
 
 @click.command()
 @click.argument("name", required=False, metavar="[DRILL]")
-@click.argument("workloads", nargs=-1, metavar="[WORKLOAD]…")
+@click.argument("workloads", nargs=-1, metavar="[SERVER]…")
 @running_stack_option
 @click.option(
     "--on",
@@ -63,6 +66,18 @@ _HEADINGS = {
     show_default=True,
     metavar=f"[{'|'.join(options.BACKEND_NAMES)}]",
     help="Start plain containers, or a Kubernetes cluster with the rendered overlay.",
+)
+@click.option(
+    "--exercise",
+    is_flag=True,
+    help="Cause an incident on a running stack that stays until you repair it. DRILL may name one; else it is drawn.",
+)
+@click.option(
+    "--for",
+    "lasting_s",
+    callback=options.duration_s,
+    metavar="DURATION",
+    help="How long the fault lasts, at most 10m. An exercise ends after this time, by default 1h.",
 )
 @click.option("--yes", is_flag=True, help="Do not ask before injecting faults into a running stack.")
 @click.option("--seed", type=click.IntRange(min=0), metavar="N", help="The random seed, to repeat a drill.")
@@ -87,6 +102,8 @@ def drill(
     workloads: tuple[str, ...],
     stack: str | None,
     on: str,
+    exercise: bool,
+    lasting_s: float | None,
     yes: bool,
     seed: int | None,
     runtime: str,
@@ -95,37 +112,43 @@ def drill(
 ) -> None:
     """Inject a fault and watch its effect on clients. Without DRILL: list the drills.
 
-    On a stack of sim up PATH the drills are those of sim verify: sim drill kill rabbitmq.
-    """
+    \b
+    sim drill broker-leader
+    sim drill mysql-commits orders     on that database
+    sim drill kill rabbitmq --for 30s  any fault of sim fault list
+    sim drill --exercise               train the person on call
+
+    On a stack of sim up PATH the drills are those of sim verify.
+    """  # noqa: D301 - the control character makes click keep the line breaks below it
     from sim.stacks.inventory import meant_manifests, resolve_stack_id  # noqa: PLC0415 - slow to load
 
     stack, backend = _place(context, stack, on, runtime)
+    _require_sensible(lasting_s, workloads, backend, exercise=exercise)
+    if exercise:
+        from sim.cli.runs.exercise import run_exercise  # noqa: PLC0415
+
+        context.exit(run_exercise(stack, name, limit_s=lasting_s, seed=seed, reports=reports, yes=yes))
     if backend == "docker" and (own := meant_manifests(stack)):
         from sim.cli.manifests.drill import is_drill, list_drills, run_drill  # noqa: PLC0415
 
         if name is None:
             list_drills(own)
             return
-        if stack or workloads or is_drill(name):
-            context.exit(run_drill(own, name, workloads, seed=seed, reports=reports / "verify", yes=yes))
+        if stack or is_drill(name) or (workloads and f"{DRILLS}/{name}" not in SCENARIOS):
+            folder = reports / "verify"
+            context.exit(run_drill(own, name, workloads, lasting_s=lasting_s, seed=seed, reports=folder, yes=yes))
     if stack and backend == "docker":
         resolve_stack_id(stack)  # before any complaint about a drill that this stack may have had
-    if workloads:
-        raise BadInput("Only a stack of your own manifests has workloads.", next_step="sim up PATH, or --stack NAME")
     if name is None:
-        _list(reports, _drills(topology_path, stack, backend))
+        _list(reports, drills_of(topology_path, stack, backend))
         return
-    # The drill of a service of the user's is known from the topology alone, and needs only what its journeys call.
-    key = _short(name).removeprefix(_OF_A_SERVICE) if _short(name).startswith(_OF_A_SERVICE) else ""
-    chosen = _chosen(name, _drills(topology_path, stack, backend) if key else _drills(None, None, backend))
-    called = [required.key.removeprefix("services.") for required in chosen.requires if required.key]
-    only = (GATEWAY_KEY, *called) if key and not stack else ()
+    chosen, only, aim = aimed_drill(name, workloads, lasting_s, DrillPlace(topology_path, stack, backend))
     if stack and not yes:
         _ask(chosen, stack)
     say(wrapped(f"{chosen.name}: {chosen.claim}", "", "  "))
     with run_output(announces=False) as output:
         request = RunRequest(
-            choose=lambda topology: (scenarios_for(topology)[chosen.name],),
+            choose=lambda topology: (aim(scenarios_for(topology).get(chosen.name, chosen)),),
             options=StackOptions(topology_path, "", only),
             reports=reports,
             seed=seed,
@@ -144,6 +167,17 @@ def drill(
         _write_runbook(directory, record, chosen)
         click.echo(f"Runbook: {directory / MARKDOWN_FILE}")
     context.exit(exit_code(record.verdict))
+
+
+def _require_sensible(lasting_s: float | None, servers: Sequence[str], backend: str, *, exercise: bool) -> None:
+    longest_s = _LONGEST_EXERCISE_S if exercise else _LONGEST_FAULT_S
+    if lasting_s is not None and not 1 <= lasting_s <= longest_s:
+        raise BadInput("--for is out of range.", next_step=f"1s to {format_duration(longest_s)}")
+    if exercise and servers:
+        raise BadInput("An exercise draws its server.", next_step="omit it; another --seed may draw another")
+    if exercise and (backend != "docker" or options.names_topology()):
+        what = "An exercise needs a stack of sim up or sim up PATH, whose data sim can give back."
+        raise BadInput(what, next_step="omit --on and --topology, or name another --stack")
 
 
 def _place(context: click.Context, stack: str | None, on: str, runtime: str) -> tuple[str | None, str]:
@@ -171,7 +205,7 @@ def _to_repeat(stack: str | None, backend: str, only: Sequence[str], topology_pa
 
 def _list(reports: Path, drills: Mapping[str, Scenario]) -> None:
     """Lists the drills by what they break, each with its duration and its claim, cut to the terminal's width."""
-    left = {_short(name): scenario for name, scenario in drills.items()}
+    left = {short_name(name): scenario for name, scenario in drills.items()}
     measured_s = _last_durations_s(reports)
     width = max(map(len, left))
     for heading, beginnings in _HEADINGS.items():
@@ -185,6 +219,7 @@ def _list(reports: Path, drills: Mapping[str, Scenario]) -> None:
             click.echo(f"  {name:<{width}} {duration:>6}  {claim}")
     click.echo("\nDurations: as last measured here, else on two cores; without the stack's start.")
     click.echo("sim drill DRILL starts a stack of its own; --stack NAME uses one that is up.")
+    click.echo(wrapped(f"Incidents for sim drill --exercise: {', '.join(known_incidents())}.", "", ""))
 
 
 def _last_durations_s(reports: Path) -> dict[str, float]:
@@ -199,31 +234,8 @@ def _last_durations_s(reports: Path) -> dict[str, float]:
     return found
 
 
-def _drills(topology_path: Path | None, stack: str | None, backend: str) -> dict[str, Scenario]:
-    """Returns the drills of the stack's topology, or of the file's."""
-    known = SCENARIOS
-    if stack or topology_path:
-        file = BACKENDS[backend].find(stack, None, say).file if stack else read_topology_file(topology_path)
-        known = scenarios_for(file.topology)
-    return {name: scenario for name, scenario in known.items() if scenario.group == DRILLS}
-
-
-def _short(name: str) -> str:
-    return name.removeprefix(f"{DRILLS}/")
-
-
 def _columns() -> int:
     return shutil.get_terminal_size((80, 24)).columns
-
-
-def _chosen(name: str, drills: Mapping[str, Scenario]) -> Scenario:
-    """The selected drill. Raises BadInput with similar names, or for a pattern that matches several."""
-    found = select(drills, (name if "/" in name else f"{DRILLS}/{name}",))
-    if len(found) > 1:
-        raise BadInput(
-            f"{name!r} matches {len(found)} drills.", next_step=f"one of them, such as {_short(found[0].name)}"
-        )
-    return found[0]
 
 
 def _ask(scenario: Scenario, stack: str) -> None:

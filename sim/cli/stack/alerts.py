@@ -35,9 +35,8 @@ def alerts(*, name: str | None, stack: str | None, last: int, as_json: bool) -> 
 
     Alertmanager's receivers are stand-ins for e-mail, Slack and a webhook inside the stack: nothing is sent outside.
     """
-    from sim.cli.dashboard.boards import any_prometheus  # noqa: PLC0415 - drivers are imported only when needed
-    from sim.cli.dashboard.problems import alert_sources  # noqa: PLC0415
-    from sim.documented.containers.stack import open_stack  # noqa: PLC0415
+    from sim.documented.containers.stack import open_stack  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.documented.servers.prometheus.alerts import alert_sources, any_prometheus  # noqa: PLC0415
     from sim.engine.connection import connect  # noqa: PLC0415
     from sim.stacks.inventory import resolve_stack_id  # noqa: PLC0415
 

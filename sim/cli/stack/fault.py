@@ -21,7 +21,7 @@ from sim.errors import EXIT_PASS, EXIT_UNKNOWN, BadInput
 from sim.faults.by_hand import context_on
 from sim.faults.table import ALL_FAULTS, FAULTS, FaultRequest, kind_of, make_fault, servers_hit
 from sim.support.columns import aligned
-from sim.support.quantities import parse_duration_s, parse_memory_bytes
+from sim.support.quantities import parse_memory_bytes
 from sim.topology.load import parse_topology
 
 if TYPE_CHECKING:
@@ -48,12 +48,12 @@ def fault() -> None:
 def list_faults(*, stack: str | None, as_json: bool) -> None:
     """List the kinds of fault, and the active faults of one stack or of all."""
     from sim.stacks.inventory import meant_manifests, resolve_stack_id  # noqa: PLC0415
-    from sim.stacks.saved import active_faults, cluster_state, state  # noqa: PLC0415 - slow to load
+    from sim.stacks.saved import cluster_state, exercise, state  # noqa: PLC0415 - slow to load
 
     every = (*state.remembered(), *filter(cluster_state.has_manifests, cluster_state.remembered()))
     stacks = (meant_manifests(stack) or resolve_stack_id(stack),) if stack else every
     kinds = ALL_FAULTS if any(map(cluster_state.has_manifests, stacks)) else FAULTS
-    active = [(name, fault) for name in stacks for fault in active_faults.load(name)]
+    active = [(name, fault) for name in stacks for fault in exercise.visible_faults(name)]
     if as_json:
         document = {
             "faults": [{"name": name, "summary": kind.summary} for name, kind in kinds.items()],
@@ -69,7 +69,10 @@ def list_faults(*, stack: str | None, as_json: bool) -> None:
     click.echo("")
     for name, active_fault in active:
         click.echo(f"active on stack {name}: {_describe_fault(active_fault)}")
-    if not active:
+    hiding = list(filter(exercise.is_under_way, stacks))
+    for name in hiding:
+        click.echo(f"stack {name} does not tell its faults: an exercise is under way")
+    if not active and not hiding:
         click.echo("no active faults")
 
 
@@ -93,21 +96,8 @@ def _option(name: str) -> str:
     return {"rate_bytes_per_s": "--rate"}.get(name, "--" + name.removesuffix("_s").replace("_", "-"))
 
 
-def _duration(_context: click.Context, parameter: click.Parameter, value: str | None) -> float | None:
-    return _quantity(parameter, value, parse_duration_s)
-
-
 def _rate(_context: click.Context, parameter: click.Parameter, value: str | None) -> float | None:
-    return _quantity(parameter, value, parse_memory_bytes)
-
-
-def _quantity(parameter: click.Parameter, value: str | None, parse: Callable[[object], float | int]) -> float | None:
-    if value is None:
-        return None
-    try:
-        return float(parse(value))
-    except ValueError as error:
-        raise BadInput(f"{parameter.opts[0]} {value}: {error}.", next_step="sim fault inject --help") from error
+    return options.quantity(parameter, value, parse_memory_bytes)
 
 
 @fault.command()
@@ -115,8 +105,12 @@ def _quantity(parameter: click.Parameter, value: str | None, parse: Callable[[ob
 @click.argument("targets", nargs=-1, required=True, metavar="TARGET…")
 @click.option("--against", multiple=True, metavar="SERVER", help="The other side; repeatable. Default: everyone else.")
 @click.option("--one-way", is_flag=True, help="For a partition: drop only what the TARGETs send.")
-@click.option("--delay", callback=_duration, metavar="DURATION", help="For latency, such as 200ms; at most 58s.")
-@click.option("--jitter", callback=_duration, metavar="DURATION", help="For latency: the delay varies by this much.")
+@click.option(
+    "--delay", callback=options.duration_s, metavar="DURATION", help="For latency, such as 200ms; at most 58s."
+)
+@click.option(
+    "--jitter", callback=options.duration_s, metavar="DURATION", help="For latency: the delay varies by this much."
+)
 @click.option("--percent", type=click.FloatRange(0.1, 100.0), metavar="P", help="For loss: packets dropped each way.")
 @click.option(
     "--rate",
@@ -139,7 +133,7 @@ def _quantity(parameter: click.Parameter, value: str | None, parse: Callable[[ob
 @click.option(
     "--for",
     "lasting_s",
-    callback=_duration,
+    callback=options.duration_s,
     metavar="DURATION",
     help="Heal it after this time. Default: sim fault heal.",
 )
@@ -163,7 +157,7 @@ def inject(
     from sim.develop.opening import data_at_risk, faults_of  # noqa: PLC0415 - drivers are imported only when needed
     from sim.documented.containers.stack import open_and_heal_stack  # noqa: PLC0415
     from sim.engine.connection import connect  # noqa: PLC0415
-    from sim.stacks.saved import state  # noqa: PLC0415 - drivers are imported only when needed
+    from sim.stacks.saved import exercise  # noqa: PLC0415 - drivers are imported only when needed
     from sim.stacks.watchdog import start_watchdog  # noqa: PLC0415
     from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
 
@@ -183,7 +177,8 @@ def inject(
     )
     require_consent(f"The fault {name}", data_at_risk(found, name, chosen.target.split(",")), yes=yes)
     scenario_context = context_on(found, topology, SystemClock())
-    with state.ownership(found.id), ExitStack() as watched:
+    with exercise.ownership(found.id), ExitStack() as watched:
+        exercise.note_command(found.id, f"sim fault inject {name} {chosen.target}")
         handle = chosen.inject(scenario_context)
         # The watchdog heals the fault if this process dies, unless the user left it active.
         watchdog = watched.enter_context(start_watchdog(found.id))

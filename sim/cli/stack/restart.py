@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from typing import TYPE_CHECKING
 
 import click
 
@@ -11,6 +12,9 @@ from sim.cli.terminal.consent import require_consent, yes_option
 from sim.cli.terminal.fitting import fit_to_terminal
 from sim.cli.terminal.spinner import spinner
 from sim.errors import RigError
+
+if TYPE_CHECKING:
+    from sim.stacks.live_stack import LiveStack
 
 
 @click.command()
@@ -27,7 +31,7 @@ def restart(*, names: tuple[str, ...], stack: str | None, yes: bool) -> None:
     from sim.develop.opening import data_at_risk, runs_manifests  # noqa: PLC0415 - drivers are imported only when needed
     from sim.documented.containers.pod.restarting import restart as restart_server  # noqa: PLC0415
     from sim.documented.servers.kinds import KINDS  # noqa: PLC0415
-    from sim.stacks.saved import state  # noqa: PLC0415
+    from sim.stacks.saved import exercise  # noqa: PLC0415
     from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
     from sim.topology.plan.resolver import pods_called  # noqa: PLC0415 - drivers are imported only when needed
 
@@ -35,14 +39,15 @@ def restart(*, names: tuple[str, ...], stack: str | None, yes: bool) -> None:
     servers = pods_called(names, found.plan)
     require_consent("A restart", data_at_risk(found, "restart", [server.name for server in servers]), yes=yes)
     width = max(len(server.name) for server in servers)
-    with state.ownership(found.id):
+    with exercise.ownership(found.id):
+        exercise.note_command(found.id, f"sim restart {' '.join(server.name for server in servers)}")
         # The last replica first, as a StatefulSet is restarted: the others serve meanwhile.
         for server in reversed(servers):
             with spinner(f"restarting {server.name}"):
                 done = restart_server(server, found.control, found.clock)
                 if runs_manifests(found):
                     found.await_address(server.app)
-                elif KINDS[server.kind].cluster_name:
+                elif KINDS[server.kind].cluster_name and _all_nodes_run(found):
                     found.wait_for_cluster()
             ended = f"killed after its grace period of {server.stop_grace_s:g} s" if done.killed else "ended"
             line = (
@@ -52,3 +57,11 @@ def restart(*, names: tuple[str, ...], stack: str | None, yes: bool) -> None:
             click.echo(fit_to_terminal(line, sys.stdout))
     if runs_manifests(found) and (old := sorted(found.outdated() & {server.app for server in servers})):
         raise RigError(f"The old version of {', '.join(old)} still serves.", next_step=f"sim logs {old[0]}")
+
+
+def _all_nodes_run(stack: LiveStack) -> bool:
+    """No cluster is complete while one of its nodes is down. That one may be the next to be restarted."""
+    from sim.documented.servers.kinds import KINDS  # noqa: PLC0415 - slow to load
+
+    states = stack.engine.states()
+    return all(states[server.name] == "running" for server in stack.plan.servers if KINDS[server.kind].cluster_name)

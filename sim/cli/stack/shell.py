@@ -78,6 +78,7 @@ def shell(
     from sim.engine.connection import connect  # noqa: PLC0415
     from sim.engine.container.terminal import attach_terminal  # noqa: PLC0415
     from sim.engine.labels import container_name  # noqa: PLC0415
+    from sim.stacks.saved import exercise  # noqa: PLC0415
     from sim.testing.any_stack import open_meant  # noqa: PLC0415 - drivers are imported only when needed
     from sim.topology.plan.resolver import server_called  # noqa: PLC0415 - drivers are imported only when needed
 
@@ -86,6 +87,7 @@ def shell(
     program, arguments = split_command(arguments)
     client = connect()
     found = open_meant(stack)
+    exercise.note_command(found.id, f"sim shell {name}", (*program, *arguments))
     if runs_manifests(found):
         from sim.develop.shell import run_shell  # noqa: PLC0415
 

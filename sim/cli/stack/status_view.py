@@ -11,7 +11,7 @@ import click
 
 from sim.cli.stack.welcome import welcome
 from sim.documented.servers.rabbitmq.balanced import balancer_ports
-from sim.stacks.saved import active_faults, state
+from sim.stacks.saved import active_faults, exercise, state
 from sim.stacks.server_rows import ServerRow
 from sim.support.gated_output import unredacted
 from sim.support.wrapping import wrapped
@@ -84,8 +84,10 @@ def fault_warnings(stack_id: str) -> list[str]:
         f"A local process stands in for {', '.join(fault.targets)} (sim dev). End it with Ctrl-C, or: {heal}"
         if fault.fault == active_faults.DEV
         else f"Active fault: {fault.fault} of {', '.join(fault.targets)}. Heal it: {heal}"
-        for fault in active_faults.load(stack_id)
+        for fault in exercise.visible_faults(stack_id)
     ]
+    if exercise.is_under_way(stack_id):
+        lines.append("An exercise is under way. The stack gets its data back afterwards.")
     if state.reset_marker(stack_id).exists():
         lines.append(f"Reset was interrupted. Run: sim reset --stack {stack_id}")
     return lines

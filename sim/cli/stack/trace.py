@@ -94,8 +94,8 @@ def _print_trace(found: Trace, *, as_json: bool) -> None:
 
 def _print_signals(stack: LiveStack, failed: Trace) -> None:
     """Prints the alerts and red panels around a failed request, from Prometheus' data so far."""
-    from sim.cli.dashboard.boards import any_prometheus  # noqa: PLC0415
     from sim.documented.failed_requests.monitoring import signals_around  # noqa: PLC0415
+    from sim.documented.servers.prometheus.alerts import any_prometheus  # noqa: PLC0415
     from sim.topology.load import parse_topology  # noqa: PLC0415
 
     topology = parse_topology(stack.saved.topology, "the stack's topology")

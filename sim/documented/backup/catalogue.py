@@ -82,7 +82,8 @@ class Catalogue:
         if one.position is None:
             raise BadInput(
                 f"{one.server} kept no binary log when it was backed up, so point-in-time recovery is not possible.",
-                next_step="omit --at. For the future, in the topology: backups.binaryLog: true (C6)",
+                next_step="omit --at. For the future: sim up --env production. An environment keeps binary logs if it"
+                " is in the topology's backups.environments, with backups.binaryLog (C6)",
             )
         if before_s < one.dumped_s:
             raise BadInput(

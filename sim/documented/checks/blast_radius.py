@@ -53,10 +53,12 @@ class BlastLimits:
 
     ``bound_s``: the longest gap between successful responses that is allowed for a service that does not depend on the
     broken server. ``budget``: also check the share of failed requests against the gateway's objective.
+    Unless the fault ``is_confined``, any service may have an outage while it lasts.
     """
 
     bound_s: float
     budget: bool = False
+    is_confined: bool = True
 
 
 def judge_blast_radius(limits: BlastLimits) -> Callable[[Evidence], Verdict]:
@@ -158,7 +160,7 @@ def _check_services(
         # On an overloaded machine probes are sent late, so gaps up to five times the usual one are noise.
         if measured.outage_s > max(limits.bound_s, 5 * measured.baseline_s):
             affected.append(kind)
-            if kind not in dependent:
+            if limits.is_confined and kind not in dependent:
                 findings.late(
                     f"{kind} had no successful response for {measured.outage_s:.2f} s, "
                     f"although according to the document it does not depend on {found[0].target}",

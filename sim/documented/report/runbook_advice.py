@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from sim.checks.operations import FAULT
 from sim.documented.servers.kinds import KINDS
 from sim.history import Observation, only
 from sim.stacks.server_rows import ServerRow
-from sim.topology.model import Broker
+from sim.topology.model import Topology
 
 # Both by how the name of a fault begins.
 _ANY_SERVER = {
@@ -43,10 +43,15 @@ _BROKER = {
 _CLIENTS = (
     "Publishers must keep unconfirmed messages and send them again; consumers must drop duplicates by message id."
 )
+_ALERT_OF_KIND = {
+    "mysql": "DatabaseConnectionFailure",
+    "redis": "DependencyFailure",
+    **dict.fromkeys(("rabbitmq", "object-store", "service", "gateway"), "ServerDown"),
+}
 
 
 def advice(
-    seen: Sequence[Observation], servers: Sequence[ServerRow], broker: Broker
+    seen: Sequence[Observation], servers: Sequence[ServerRow], topology: Topology
 ) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Sentences and commands. A drill that strikes no server, as one that kills a consumer, is about the broker."""
     faults = only(seen, FAULT)
@@ -61,20 +66,47 @@ def advice(
         for beginning, text in table.items()
         if str(fault.detail.get("name", "")).lower().startswith(beginning.lower())
     ]
-    commands = [f"kubectl -n {server.namespace} get pods -o wide" for server in others]
+    lines += _alerts(struck, topology)
+    commands = [f"{_kubectl(server.namespace, topology)} get pods -o wide" for server in others]
     commands += [
-        f"kubectl -n {server.namespace} logs deployment/{server.app} --previous"
+        f"{_kubectl(server.namespace, topology)} logs deployment/{server.app} --previous"
         for server in others
         if server.kind in KINDS and KINDS[server.kind].workload == "Deployment"
     ]
     if about_broker:
         lines.append(_CLIENTS)
-        commands += _broker_commands(broker)
+        commands += _broker_commands(topology, targets)
+    lines.append("Healthy: every pod is Running with all its containers READY, and RESTARTS does not grow.")
+    if about_broker:
+        lines.append(
+            f"Healthy: cluster_status lists {topology.broker.replicas} running nodes, no alarm and no partition, and"
+            " the quorum check exits with 0. While a node is down, that check fails on the others: stop none of them."
+        )
     return tuple(dict.fromkeys(lines)), tuple(dict.fromkeys(commands))
 
 
-def _broker_commands(broker: Broker) -> tuple[str, ...]:
-    kubectl, node = f"kubectl -n {broker.namespace}", f"{broker.name}-server-0"
+def _alerts(struck: Sequence[ServerRow], topology: Topology) -> Iterator[str]:
+    rules = {rule.name: rule for rule in topology.monitoring.prometheus.rules}
+    for server in struck:
+        if rule := rules.get(_ALERT_OF_KIND.get(server.kind, "")):
+            yield f"The alert {rule.name} fires once {server.app} has been down for {rule.for_s:g} s."
+        else:
+            yield f"sim knows of no alert that fires while {server.app} is down."
+
+
+def _kubectl(namespace: str, topology: Topology) -> str:
+    """The drill has run in the namespace of its own environment."""
+    is_of_an_environment = any(one.namespace == namespace for one in topology.environments.values())
+    production = topology.environments.get("production")
+    return f"kubectl -n {production.namespace if production and is_of_an_environment else namespace}"
+
+
+def _broker_commands(topology: Topology, struck: Collection[str]) -> tuple[str, ...]:
+    """They ask a node that has survived. If none has, the first is as good as any."""
+    broker = topology.broker
+    nodes = [f"{broker.name}-server-{number}" for number in range(broker.replicas)]
+    node = next((node for node in nodes if node not in struck), nodes[0])
+    kubectl = _kubectl(broker.namespace, topology)
     return (
         f"{kubectl} get pods -o wide",
         f"{kubectl} exec {node} -- rabbitmq-diagnostics cluster_status",

@@ -1,4 +1,4 @@
-"""Edits a file of a container that does not run."""
+"""Edits a file of a container, which need not run."""
 
 from __future__ import annotations
 

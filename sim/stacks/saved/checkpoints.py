@@ -18,7 +18,7 @@ from sim.support.whole_files import replace_file, sync_to_disk
 
 FIRST_START, SET_ASIDE = "first-start", "set-aside"
 """The second has a developer's own data, and exists until the stack has that again."""
-BY_TESTS = "A test run"
+BY_TESTS, BY_EXERCISE = "A test run", "An exercise"
 RESTART_TIMEOUT_S = 900.0
 _NOTES = "notes-of-tests"
 

@@ -77,6 +77,7 @@ class Attempt:
     journeys: Sequence[WorkingJourney] = ()
     objectives: Mapping[str, Objective] = field(default_factory=dict)
     learned: Learned = field(default_factory=Learned)
+    fault_duration_s: float | None = None
 
     @property
     def working_routes(self) -> Sequence[ServicePath]:

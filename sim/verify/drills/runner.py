@@ -228,6 +228,7 @@ class DrillRunner:
                 journeys=self.journeys.working,
                 objectives=self.options.objectives,
                 learned=self.learned,
+                fault_duration_s=self.options.fault_duration_s,
             )
             self._attempt(drill, attempt)
 

@@ -129,6 +129,14 @@ def repeats_first_scrape(platform: FakePlatform) -> None:
     platform.scrape = first_page  # type: ignore[method-assign]
 
 
+def lacks_rule(name: str) -> Sabotage:
+    def remove(platform: FakePlatform) -> None:
+        for prometheus in platform.metrics.values():
+            del prometheus.rules[name]
+
+    return remove
+
+
 def loses_event(name: str) -> Sabotage:
     """Services never publish the event ``name``."""
     return lambda platform: setattr(platform.shop.switches, "loses_event", {name})
@@ -162,12 +170,14 @@ FAILOVER_SABOTAGES: Mapping[str, Sabotage] = {
         (
             "failover/database-alert",
             "alerts/at-once",
+            "alerts/outages",
             "alerts/crash-loop",
             "alerts/broker-backlog",
             "alerts/slow-answers",
         ),
         lambda p: setattr(p.rules, "deaf", True),
     ),
+    "alerts/incidents": lacks_rule("RabbitMQPublishersBlocked"),
     "alerts/calm": alert_always_fires,
     **dict.fromkeys(
         (f"observability/board-{name}" for name in ("overview", "services", "rabbitmq", "mysql", "infrastructure")),

@@ -8,7 +8,8 @@ from pathlib import Path
 from types import SimpleNamespace
 
 from sim.cli.dashboard.logs import log_rows
-from sim.cli.dashboard.problems import alert_sources, broken_servers, queues_of, worst_first
+from sim.cli.dashboard.problems import broken_servers, queues_of, worst_first
+from sim.documented.servers.prometheus.alerts import alert_sources
 from sim.stacks.development.local_output import copied_to, kept_output
 from sim.stacks.log_streams import LogLine
 from tests.unit.cli.dashboard_helpers import PLAN

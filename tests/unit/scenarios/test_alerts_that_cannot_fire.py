@@ -20,7 +20,7 @@ from tests.unit.samples.topologies.plan_sample import packaged
 from tests.unit.samples.topologies.topology_variants import Edit, variant
 
 _AVAILABLE_METRICS = ["process_start_time_seconds", "mysql_up", "rabbitmq_queue_messages_ready"]
-_ALERTS = ("alerts/at-once", "alerts/crash-loop", "alerts/broker-backlog", "alerts/slow-answers")
+_ALERTS = ("alerts/at-once", "alerts/crash-loop", "alerts/broker-backlog", "alerts/slow-answers", "alerts/outages")
 
 
 def _rule(expression: str) -> Edit:
@@ -100,7 +100,10 @@ def test_coverage_lists_alerts_triggered_by_chosen_and_by_other_scenarios() -> N
     assert set(TRIED_BY.values()) <= SCENARIOS.keys()
     found = coverage(packaged(), [SCENARIOS[name] for name in _ALERTS])
     assert found is not None
-    assert set(found.here) == {"HighMemoryUsage", "CrashLoop", "RabbitMQBacklog", "SlowApiResponse"}
+    assert set(found.here) == {
+        *("HighMemoryUsage", "CrashLoop", "RabbitMQBacklog", "SlowApiResponse", "ServerDown", "ApiErrors"),
+        *("RabbitMQPublishersBlocked", "RabbitMQDeadLetters", "DependencyFailure"),
+    }
     assert found.elsewhere == {
         "DatabaseConnectionFailure": "failover/database-alert",
         "CertificateExpired": "edge/certificate-expired",

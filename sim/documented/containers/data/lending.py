@@ -1,4 +1,4 @@
-"""Sets a developer's data aside for a test run, and gives it back, also when that run was killed.
+"""Sets a developer's data aside for a test run or an exercise, and gives it back, also when that was killed.
 
 Its snapshot is deleted only after the servers have its files again, and each step can be repeated. So the keeper of
 the tests, its watchdog and any later command all finish a return in the same way.
@@ -6,20 +6,52 @@ the tests, its watchdog and any later command all finish a return in the same wa
 
 from __future__ import annotations
 
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
-from sim.documented.containers.data import checkpoints, snapshot
-from sim.documented.containers.stack import DocumentedStack, open_stack
+from sim.documented.containers.data import alert_waits, checkpoints, snapshot
+from sim.documented.containers.stack import DocumentedStack, heal_orphaned_faults, open_stack
 from sim.engine.connection import connect
 from sim.engine.host_helper import ask_host
 from sim.engine.on_host.machine import sync_disks
 from sim.errors import RigError, SimError
 from sim.stacks.saved import freshness, state
-from sim.stacks.saved.checkpoints import SET_ASIDE, restarting, tests_lock
+from sim.stacks.saved.checkpoints import SET_ASIDE, abandoned_lock, leave_notes, restarting, tests_lock
+from sim.stacks.watchdog import start_watchdog
 from sim.support.locks import lock
 from sim.support.whole_files import sync_to_disk
+
+
+@contextmanager
+def lent(stack_id: str) -> Iterator[DocumentedStack]:
+    """Owns the stack for the block, after which it gets back the data that it has now."""
+    leave_notes(stack_id, finish_return(stack_id, is_late=True) or ())
+    client = connect()
+    with ExitStack() as borrowed:
+        with restarting(stack_id):
+            borrowed.enter_context(state.ownership(stack_id))
+            if state.borrowed_folder(stack_id).exists():  # this run would overwrite the only copy
+                raise RigError(f"Another test run still uses stack {stack_id}.", next_step="wait for it")
+            watchdog = borrowed.enter_context(start_watchdog(stack_id))
+            borrowed.callback(watchdog.release)
+            abandoned_lock(stack_id).touch()
+            with suppress(SimError):  # the stack is then refused for its faults
+                heal_orphaned_faults(client, stack_id)
+            stack = open_stack(client, stack_id)
+            borrowed.callback(_give_back, stack, borrowed.pop_all())
+            set_aside(stack)
+        yield stack
+
+
+def _give_back(stack: DocumentedStack, ownership: ExitStack) -> None:
+    """The test processes have ended by now, so what there is to say is left as notes."""
+    with restarting(stack.id), ownership:
+        try:
+            leave_notes(stack.id, give_back(stack))
+        except SimError as error:
+            leave_notes(stack.id, [f"{failed_return(stack.id)} {error.what} {error.evidence}"])
 
 
 def set_aside(stack: DocumentedStack) -> None:
@@ -33,6 +65,7 @@ def give_back(stack: DocumentedStack) -> list[str]:
     """Returns what its developer should know. The caller owns the stack. Raises SimError, and then keeps the data."""
     waiting = checkpoints.snapshot_of(stack.id, SET_ASIDE)
     in_place = waiting.with_name("returned")
+    alert_waits.restore(stack)
     if waiting.exists():
         checkpoints.put_files_back(stack, SET_ASIDE)
         ask_host(stack.engine.client, sync_disks)
@@ -41,7 +74,7 @@ def give_back(stack: DocumentedStack) -> list[str]:
     unrestored = checkpoints.start_again(stack, SET_ASIDE) if in_place.exists() else []
     in_place.unlink(missing_ok=True)
     checkpoints.forget_all(stack.id)
-    return [f"After the tests, a setting is not as before. {what}" for what in unrestored]
+    return [f"After the return of its data, a setting is not as before. {what}" for what in unrestored]
 
 
 def finish_return(stack_id: str, *, is_late: bool, patience_s: float = 0.0) -> list[str] | None:

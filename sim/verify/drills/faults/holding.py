@@ -75,7 +75,7 @@ def _wait_and_record(
     """Lets the fault last, and records for how long."""
     platform, recorder = attempt.platform, attempt.recorder
     times_to_kill_s = {client.id: _times_to_liveness_kill_s(platform, client) for client in clients}
-    from_s = recorder.clock.now_s()
+    from_s, min_duration_s = recorder.clock.now_s(), attempt.fault_duration_s or min_duration_s
     probes = [probe for client in clients for probe in _probes_of(platform, client, times_to_kill_s[client.id])]
     liveness = LivenessWatch(platform, probes)
     if attempt.takes_shortcuts:
@@ -86,7 +86,7 @@ def _wait_and_record(
         held_s = recorder.clock.now_s() - from_s
         return held_s >= min_duration_s and liveness.have_answered(held_s)
 
-    longest_s = max([min_duration_s, *(probe.fault_s for probe in probes)])
+    longest_s = attempt.fault_duration_s or max([min_duration_s, *(probe.fault_s for probe in probes)])
     platform.say(f"{recorder.part}: for up to {longest_s:.0f} s")
     poll(is_answered, recorder.clock, deadline_s=longest_s if held else 0.0, poll_s=_POLL_S)
     if tries_paths:

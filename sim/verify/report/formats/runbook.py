@@ -15,6 +15,9 @@ from sim.verdict import Status
 from sim.verify.events import operations as ops
 from sim.verify.report.model import Report
 
+_NO_ALERTS = "There are no alerts to show: sim evaluates no alert rules on a stack of your manifests."
+_HEALTHY = "Healthy: READY shows all replicas, the log has no new error, and no Warning event repeats."
+
 
 def as_operation(observation: Observation, *, of_journeys: bool) -> Observation | None:
     """Makes a journey's write look like any other. With journeys, sim's own writes to the servers are left out."""
@@ -39,7 +42,7 @@ def drill_runbook(report: Report, drill: str, history: Sequence[Observation]) ->
         RunbookSection("What users would have seen", tuple(_writes(seen)) or ("No write was sent: sim docs journeys",)),
         RunbookSection(
             "What to do in production",
-            tuple(dict.fromkeys(fixes)) or ("This drill found nothing to change. Watch the recovery:",),
+            (*(dict.fromkeys(fixes) or ["This drill found nothing to change."]), _NO_ALERTS, _HEALTHY),
             tuple(command for workload in hit for command in _commands(workload)),
         ),
         RunbookSection(

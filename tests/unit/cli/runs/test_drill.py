@@ -15,9 +15,10 @@ from sim.scenarios.failover.durations import DURATIONS_S
 from sim.cli.runs.drill import drill
 from sim.cli.runs.drill_view import DrillState, LiveView, PlainView
 from sim.documented.record import Record, ScenarioResult
-from sim.documented.report.runbook import as_html, as_markdown, runbook
+from sim.documented.report.runbook import runbook
 from sim.errors import BadInput
-from sim.history import Observation, Outcome
+from sim.history import Observation, Outcome, read_history
+from sim.report.runbook_files import as_html, as_markdown
 from sim.report.runbook_sections import RunbookSection
 from sim.scenarios import SCENARIOS
 from sim.stacks.saved import state
@@ -164,8 +165,20 @@ def test_runbook_of_a_killed_cache_has_its_commands_and_nothing_about_the_broker
     sections = runbook(replace(_record(result), servers=(cache,)), result, history, topology())
     (advice,) = [section for section in sections if section.title == "What to do in production"]
     assert advice.commands == ("kubectl -n shop get pods -o wide", "kubectl -n shop logs deployment/redis --previous")
-    (line,) = advice.lines
-    assert "Kubernetes restarts or replaces the pod" in line
+    action, alert, healthy = advice.lines
+    assert "Kubernetes restarts or replaces the pod" in action
+    assert (alert, healthy[:8]) == ("The alert DependencyFailure fires once redis has been down for 120 s.", "Healthy:")
+
+
+@pytest.mark.parametrize(("struck", "asked"), [(0, 1), (2, 0)])
+def test_runbook_asks_a_node_that_has_survived_in_productions_namespaces(struck: int, asked: int) -> None:
+    result, node = _result(), f"rabbitmq-cluster-server-{struck}"
+    database = ServerRow("db", "mysql", "e-commerce-dev", "db", "ready", "192.0.2.3", {}, Fidelity.DOCUMENTED, "5")
+    servers = database, replace(database, name=node, kind="rabbitmq", namespace="e-commerce-messaging")
+    history = [seen(1.0, "fault", f"db,{node}", name="kill -9", phase="inject", evidence="container exited")]
+    text = as_markdown("x", runbook(replace(_record(result), servers=servers), result, history, topology()))
+    assert set(re.findall(r"exec (\S+)", text)) == {f"rabbitmq-cluster-server-{asked}"}
+    assert set(re.findall(r"kubectl -n (\S+)", text)) == {"e-commerce-prod", "e-commerce-messaging"}
 
 
 def test_runbook_of_an_empty_history_says_that_nothing_was_observed() -> None:
@@ -182,6 +195,15 @@ def test_runbook_of_an_empty_history_says_that_nothing_was_observed() -> None:
         (("broker-leader", "--stack", "somewhere"), "No stack 'somewhere'"),
         (("broker-leader", "--on", "somewhere"), "No stack 'somewhere'"),
         (("kill", "rabbitmq", "--stack", "somewhere"), "No stack 'somewhere'"),
+        (("kill",), "Which server"),
+        (("kill", "rabbit-mq"), "rabbitmq"),
+        (("mysql-commits", "redis"), "one server of the kind mysql"),
+        (("mysql-commits", "mysql"), "one server of the kind mysql"),
+        (("broker-leader", "rabbitmq"), "sim drill kill SERVER"),
+        (("broker-leader", "--for", "30s"), "has its own length"),
+        (("kill", "redis", "--for", "11m"), "1s to 10m"),
+        (("--exercise", "lost-quorum", "redis"), "draws its server"),
+        (("--exercise", "--on", "kubernetes"), "whose data sim can give back"),
         (("broker-leader", "--stack", ""), "--stack is empty"),
         (("broker-leader", "--stack", "somewhere", "--runtime", "fake"), "--runtime fake"),
     ],
@@ -192,6 +214,23 @@ def test_bad_input_exits_with_2_and_one_message(
     done = sim("drill", *arguments, "--report", str(tmp_path))
     assert (done.returncode, "Traceback" in done.stderr) == (2, False), done.stderr
     assert expected_message in done.stderr
+
+
+@pytest.mark.parametrize(
+    ("arguments", "struck"),
+    [
+        (("mysql-commits", "orders"), "orders-service-mysql"),
+        (("kill", "rabbitmq"), "rabbitmq-cluster-server-0"),
+        (("hang", "redis"), "redis"),
+    ],
+)
+def test_a_drill_strikes_the_chosen_server_for_the_chosen_time(sim: Program, arguments, struck, tmp_path) -> None:
+    done = sim("drill", *arguments, "--for", "70s", "--seed", "1", "--runtime", "fake", "--report", str(tmp_path))
+    assert done.returncode == 0, done.stdout + done.stderr
+    history = read_history(tmp_path / "latest/history.jsonl")
+    injected, healed = (o.t_s for o in history if o.op == "fault" and o.target == struck)
+    assert healed - injected == pytest.approx(70, abs=2)
+    assert sim("judge", str(tmp_path / "latest")).returncode == 0
 
 
 @pytest.mark.parametrize("option", ["--stack", "--on"])

@@ -1,0 +1,65 @@
+"""Sets a developer's data aside for a test run or an exercise, and gives it back."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+
+from sim.develop.attaching import undo_drills
+from sim.develop.checkpoints.resetting import heal
+from sim.develop.opening import open_manifests
+from sim.develop.stack import ManifestStack
+from sim.errors import RigError, SimError
+from sim.stacks.saved import checkpoints, freshness, state
+from sim.stacks.saved.checkpoints import BY_EXERCISE, SET_ASIDE, restarting
+from sim.stacks.watchdog import start_watchdog
+
+_Afterwards = Callable[[ManifestStack], None]
+
+
+@contextmanager
+def lent(stack_id: str, borrower: str, afterwards: _Afterwards = lambda _stack: None) -> Iterator[ManifestStack]:
+    """Owns the stack for the block, after which it gets back the data that it has now."""
+    with ExitStack() as borrowed:
+        with restarting(stack_id):
+            stack = open_manifests(stack_id, only_started=True)
+            borrowed.enter_context(state.ownership(stack_id))
+            if warning := freshness.unreturned_data(stack_id):  # this would overwrite the only copy
+                raise RigError(warning)
+            if borrower == BY_EXERCISE:  # tests have a process of their own for that
+                borrowed.callback(borrowed.enter_context(start_watchdog(stack_id)).release)
+            checkpoints.abandoned_lock(stack_id).touch()
+            heal(stack.checkpoints)
+            borrowed.callback(_give_back, stack, borrowed.pop_all(), afterwards)
+            require_ready(stack.checkpoints.set_aside(borrower))
+        yield stack
+
+
+def finish_return(stack_id: str) -> None:
+    """Does what a killed exercise has not. Raises SimError."""
+    stack, ownership = open_manifests(stack_id, only_started=True), ExitStack()
+    ownership.enter_context(state.ownership(stack_id))
+    _give_back(stack, ownership, lambda _stack: None)
+
+
+def _give_back(stack: ManifestStack, ownership: ExitStack, afterwards: _Afterwards) -> None:
+    """The test processes have ended by now, so what there is to say is left as notes."""
+    notes = stack.checkpoints.notes
+    with restarting(stack.id), ownership:
+        try:
+            if checkpoint := checkpoints.load(stack.id, SET_ASIDE):
+                with suppress(SimError):  # a fault that cannot be undone ends with its container
+                    heal(stack.checkpoints)
+                    if checkpoint.taken_by == BY_EXERCISE:  # a trainee may have scaled a workload to 0
+                        undo_drills(stack.running, stack.deployment)
+                notes += (f"After the return of its data, {problem}" for problem in stack.checkpoints.give_back())
+            afterwards(stack)
+        except SimError as error:
+            notes.append(f"The return has failed. {error.what} {error.evidence}")
+        finally:
+            checkpoints.leave_notes(stack.id, notes)
+
+
+def require_ready(problems: list[str]) -> None:
+    if problems:
+        raise RigError("An application has not started again.", evidence="; ".join(problems), next_step="sim logs NAME")
