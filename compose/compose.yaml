@@ -4121,7 +4121,7 @@ configs:
             summary: Consumers fail on messages, which go to a dead-letter queue
             runbook_url: docs/runbooks/alerts.md#rabbitmqdeadletters
         - alert: DependencyFailure
-          expr: service_dependency_up == 0 or rate(service_dependency_rejections_total[2m]) > 0
+          expr: service_dependency_up == 0 or increase(service_cache_rejections_total[2m]) > 0
           for: 2m
           labels:
             severity: warning
@@ -4129,8 +4129,8 @@ configs:
             summary: A service cannot use its database, broker, cache or bucket
             runbook_url: docs/runbooks/alerts.md#dependencyfailure
         - alert: ApiErrors
-          expr: sum by (exported_service) (rate(gateway_http_requests_total{status=~"50[0234]"}[2m])) / sum by (exported_service)
-            (rate(gateway_http_requests_total[2m])) > 0.05
+          expr: (sum by (exported_service) (rate(gateway_http_requests_total{status=~"50[0234]"}[2m])) or sum by (exported_service)
+            (rate(gateway_http_requests_total[2m])) * 0) / sum by (exported_service) (rate(gateway_http_requests_total[2m])) > 0.05
           for: 1m
           labels:
             severity: critical
@@ -4367,7 +4367,7 @@ configs:
             summary: Consumers fail on messages, which go to a dead-letter queue
             runbook_url: docs/runbooks/alerts.md#rabbitmqdeadletters
         - alert: DependencyFailure
-          expr: service_dependency_up == 0 or rate(service_dependency_rejections_total[2m]) > 0
+          expr: service_dependency_up == 0 or increase(service_cache_rejections_total[2m]) > 0
           for: 2m
           labels:
             severity: warning
@@ -4375,8 +4375,8 @@ configs:
             summary: A service cannot use its database, broker, cache or bucket
             runbook_url: docs/runbooks/alerts.md#dependencyfailure
         - alert: ApiErrors
-          expr: sum by (exported_service) (rate(gateway_http_requests_total{status=~"50[0234]"}[2m])) / sum by (exported_service)
-            (rate(gateway_http_requests_total[2m])) > 0.05
+          expr: (sum by (exported_service) (rate(gateway_http_requests_total{status=~"50[0234]"}[2m])) or sum by (exported_service)
+            (rate(gateway_http_requests_total[2m])) * 0) / sum by (exported_service) (rate(gateway_http_requests_total[2m])) > 0.05
           for: 1m
           labels:
             severity: critical

@@ -7,6 +7,7 @@ from functools import partial
 
 from sim.checks import operations as ops
 from sim.documented.checks.facts import ask, until
+from sim.documented.servers.kinds import KINDS
 from sim.exercises.incident import known_incidents
 from sim.history import Outcome
 from sim.scenario import ScenarioContext
@@ -15,9 +16,8 @@ _FIRST_EVALUATION_S = 45.0
 
 
 def record_incidents(context: ScenarioContext) -> None:
-    kinds = {server.kind for server in context.plan.servers}
     for name, incident in known_incidents().items():
-        if incident.service or not kinds.isdisjoint(incident.server):
+        if not KINDS.keys().isdisjoint(incident.server):  # any other is for a stack of manifests
             context.record(ops.INCIDENT, name, Outcome.OK, alerts=list(incident.alerts))
     for prometheus in context.plan.of_kind("prometheus"):
         ask(context, ops.EVALUATED_ALERTS, prometheus.name, partial(_evaluated, context, prometheus.name))

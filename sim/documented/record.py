@@ -222,7 +222,7 @@ class Record:
     ``stack`` is the stack that it used. With several, it is the first, and ``stacks`` lists all; ``up_s`` is the sum of
     their starts, and overlaps ``scenarios_s`` when a scenario began before the last was up. ``options``: the words of
     the command line that a repetition needs beside scenario, environment and seed. ``minutes``: by scenario, for those
-    with an adjustable duration.
+    with an adjustable duration. ``drill_arguments``: those of a ``sim drill`` that chose a server or a length.
 
     ``shards`` is the whole split of ``--shard``, and ``shard`` the number of the one that ran; 0 in a merged report,
     whose ``durations`` are the sums of all shards.
@@ -253,6 +253,7 @@ class Record:
     left_out: tuple[LeftOut, ...] = ()
     interrupted: bool = False
     options: tuple[str, ...] = ()
+    drill_arguments: tuple[str, ...] = ()
     minutes: Mapping[str, float] = field(default_factory=dict)
     server_versions: str = ""
     shard: int = 0

@@ -563,16 +563,17 @@ monitoring:
         section: "9"
       - name: DependencyFailure
         severity: warning
-        expr: service_dependency_up == 0 or rate(service_dependency_rejections_total[2m]) > 0
+        expr: service_dependency_up == 0 or increase(service_cache_rejections_total[2m]) > 0
         for: 2m
         summary: A service cannot use its database, broker, cache or bucket
         runbook: docs/runbooks/alerts.md#dependencyfailure
         section: "9"
       - name: ApiErrors
         severity: critical
-        # 501 is the answer of a service that is only planned.
+        # 501 is the answer of a service that is only planned. One that has never failed has no such series, and gets 0.
         expr: >-
-          sum by (exported_service) (rate(gateway_http_requests_total{status=~"50[0234]"}[2m]))
+          (sum by (exported_service) (rate(gateway_http_requests_total{status=~"50[0234]"}[2m]))
+          or sum by (exported_service) (rate(gateway_http_requests_total[2m])) * 0)
           / sum by (exported_service) (rate(gateway_http_requests_total[2m])) > 0.05
         for: 1m
         summary: More than 5 % of the requests to a service fail

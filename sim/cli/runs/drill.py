@@ -146,6 +146,7 @@ def drill(
     if stack and not yes:
         _ask(chosen, stack)
     say(wrapped(f"{chosen.name}: {chosen.claim}", "", "  "))
+    length = ("--for", f"{lasting_s:g}s") if lasting_s else ()
     with run_output(announces=False) as output:
         request = RunRequest(
             choose=lambda topology: (aim(scenarios_for(topology).get(chosen.name, chosen)),),
@@ -157,6 +158,7 @@ def drill(
             stack=stack,
             watched=True,
             to_repeat=_to_repeat(stack, backend, only, topology_path),
+            drill_arguments=(name, *workloads, *length) if workloads or length else (),
             named=frozenset({chosen.name}),
             accepted=Accepted.read(),
         )

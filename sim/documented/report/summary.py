@@ -245,6 +245,8 @@ def in_memory(record: Record) -> bool:
 
 def rerun_command(record: Record, result: ScenarioResult) -> str:
     """The command that repeats one scenario with the run's options and seed; a new stack is kept if it fails."""
+    if record.drill_arguments:
+        return shlex.join(["sim", "drill", *record.drill_arguments, *record.options, "--seed", str(record.seed)])
     redundant = "--reuse" if "--stack" in record.options else None  # in the records of earlier releases
     parts = ["sim run", result.name, *(shlex.quote(word) for word in record.options if word != redundant)]
     if result.name in record.minutes:

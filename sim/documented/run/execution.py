@@ -148,6 +148,7 @@ class Run:
     resets: bool = False
     left_out: tuple[LeftOut, ...] = ()
     options: tuple[str, ...] = ()
+    drill_arguments: tuple[str, ...] = ()
     shard: int = 0
     shards: tuple[Shard, ...] = ()
     conclude: Callable[[LiveVerdict], None] | None = None
@@ -341,6 +342,7 @@ class Run:
             contradictions=contradictions,
             left_out=self.left_out,
             options=self.options,
+            drill_arguments=self.drill_arguments,
             minutes=minutes,
             server_versions=chosen_versions(),
             shard=self.shard,

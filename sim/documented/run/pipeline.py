@@ -75,6 +75,7 @@ class RunRequest:
     watched: bool = False
     untested: Callable[[Topology, Sequence[Scenario]], tuple[LeftOut, ...]] = lambda *_: ()
     to_repeat: tuple[str, ...] = ()
+    drill_arguments: tuple[str, ...] = ()
     shard: ShardChoice | None = None
     named: frozenset[str] = frozenset()
     essential: bool = False
@@ -243,6 +244,7 @@ def _new_run(request: RunRequest, selection: Selection, output: Output) -> Itera
         entries=entries_of(scenarios, left_out, selection.broken_promises, request.accepted),
         broken_promises=selection.broken_promises,
         options=request.to_repeat,
+        drill_arguments=request.drill_arguments,
         shard=request.shard.number if request.shard else 0,
         shards=selection.shards,
         targets=selection.targets,

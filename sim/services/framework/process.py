@@ -145,7 +145,7 @@ class Process:
             from sim.services.framework.cache import RedisCache  # noqa: PLC0415 - import the driver only where it is used
 
             cache = RedisCache(settings.cache, connections=most, log=logs.log, random=random)
-            cache.on_rejection = self.metrics.rejections.labels(cache.dependency.name).inc
+            cache.on_rejection = self.metrics.cache_rejections.inc
             self._resources.cache = cache
             self._dependencies.append(cache.dependency)
         elif self._service.uses_cache:

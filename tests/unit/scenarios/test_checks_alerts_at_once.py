@@ -81,13 +81,13 @@ def _history_without_fault(**changes: Any) -> list[Observation]:
 @pytest.mark.parametrize(
     ("history", "status", "message"),
     [
-        (_history_without_fault(), Status.PASS, "7 of 7 alerts are evaluated and do not fire"),
+        (_history_without_fault(), Status.PASS, "12 of 12 alerts are evaluated and do not fire"),
         (
             _history_without_fault(active=[["CrashLoop", "firing"]]),
             Status.FAIL,
             "CrashLoop is firing though no fault was injected",
         ),
-        (_history_without_fault(active=[["CrashLoop", "firing"]], disturbed=True), Status.PASS, "6 of 7"),
+        (_history_without_fault(active=[["CrashLoop", "firing"]], disturbed=True), Status.PASS, "11 of 12"),
         (
             _history_without_fault(active=[[name, "firing"] for name in _RULES], disturbed=True),
             Status.UNKNOWN,

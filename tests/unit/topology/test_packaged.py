@@ -169,9 +169,9 @@ def test_monitoring_has_the_documented_replicas_retention_and_alert_routes(topol
 
 
 def test_each_documented_alert_has_a_rule(topology: Topology) -> None:
-    """Section 9 gives five alerts, which use all three severities. Two more are about certificates."""
+    """Section 9 gives five alerts, which use all three severities. Seven more are sim's."""
     rules = {rule.name: rule for rule in topology.monitoring.prometheus.rules}
-    assert len(rules) == 7
+    assert len(rules) == 12
     assert "> 80" in rules["HighMemoryUsage"].expr
     assert "increase(kube_pod_container_status_restarts_total" in rules["CrashLoop"].expr
     assert "mysql_up == 0" in rules["DatabaseConnectionFailure"].expr

@@ -43,9 +43,7 @@ class Metrics:
         self.dependency_up = Gauge(
             "service_dependency_up", "1 while a dependency answers", ["dependency"], registry=registry
         )
-        self.rejections = Counter(
-            "service_dependency_rejections", "Commands that a dependency rejected", ["dependency"], registry=registry
-        )
+        self.cache_rejections = Counter("service_cache_rejections", "Commands that Redis rejected", registry=registry)
         self.measures = Gauge("service_measure", "What this service counts of its own", ["name"], registry=registry)
         self.started = Gauge(
             "service_start_time_seconds", "When this process began to serve, Unix time", registry=registry

@@ -14,8 +14,9 @@ from sim.scenarios.failover.durations import DURATIONS_S
 
 from sim.cli.runs.drill import drill
 from sim.cli.runs.drill_view import DrillState, LiveView, PlainView
-from sim.documented.record import Record, ScenarioResult
+from sim.documented.record import Record, ScenarioResult, read_record
 from sim.documented.report.runbook import runbook
+from sim.documented.report.summary import rerun_command
 from sim.errors import BadInput
 from sim.history import Observation, Outcome, read_history
 from sim.report.runbook_files import as_html, as_markdown
@@ -231,6 +232,8 @@ def test_a_drill_strikes_the_chosen_server_for_the_chosen_time(sim: Program, arg
     injected, healed = (o.t_s for o in history if o.op == "fault" and o.target == struck)
     assert healed - injected == pytest.approx(70, abs=2)
     assert sim("judge", str(tmp_path / "latest")).returncode == 0
+    record = read_record(tmp_path / "latest/record.json")
+    assert rerun_command(record, record.scenarios[0]) == f"sim drill {' '.join(arguments)} --for 70s --seed 1"
 
 
 @pytest.mark.parametrize("option", ["--stack", "--on"])

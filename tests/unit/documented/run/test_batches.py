@@ -156,7 +156,7 @@ def test_cluster_that_is_kept_comes_last() -> None:
         (("edge/ban-*",), None, []),
         (("throughput/knee",), None, []),
         (("failover",), None, []),
-        (("alerts",), None, ["alerts", "alerts"]),
+        (("alerts",), None, ["alerts", "alerts", "alerts"]),
         (("failover",), 3, [WHOLE, WHOLE]),
         (("edge", "secrets"), 2, ["edge"]),
     ],

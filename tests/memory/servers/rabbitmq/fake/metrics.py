@@ -19,7 +19,10 @@ _STEADY_METRICS = {
     "rabbitmq_resident_memory_limit_bytes": 2**30,
     "rabbitmq_disk_space_available_bytes": 2**35,
     "rabbitmq_disk_space_available_limit_bytes": 2**32,
+    "rabbitmq_global_messages_dead_lettered_delivery_limit_total": 0,
     "rabbitmq_alarms_memory_used_watermark": 0,
+    "rabbitmq_alarms_free_disk_space_watermark": 0,
+    "rabbitmq_unreachable_cluster_peers_count": 0,
     "rabbitmq_connections": 14,
     "rabbitmq_channels": 28,
 }

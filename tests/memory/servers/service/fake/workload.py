@@ -62,7 +62,7 @@ class Workload:
             answered = self.answered or {_UNROUTED: Tally()}
             times = "".join(_lines(name, f'service="{key}"', tally) for key, tally in sorted(answered.items()))
             passed_on = self.passed_on or {(_UNROUTED, 404): 0}
-            times += 'service_dependency_up{dependency="rabbitmq"} 1\n'
+            times += 'service_dependency_up{dependency="rabbitmq"} 1\nservice_cache_rejections_total 0\n'
             return times + "".join(
                 f'gateway_http_requests_total{{service="{service}",status="{status}"}} {count}\n'
                 for (service, status), count in sorted(passed_on.items())
