@@ -14,6 +14,7 @@ _ENDINGS = {
     Ending.GAVE_UP: "You gave up, so the repair below is sim's.",
     Ending.OUT_OF_TIME: "The time ran out, so the repair below is sim's.",
 }
+_WITHOUT_AN_ACTION = "It has ended without an action that sim saw: by itself, or through a client of your own."
 
 
 def clock_text(seconds: float) -> str:
@@ -23,8 +24,10 @@ def clock_text(seconds: float) -> str:
 
 
 def summary(record: ExerciseRecord) -> list[RunbookSection]:
+    is_unexplained = record.ending is Ending.RECOVERED and record.first_action_s is None
+    ending = _WITHOUT_AN_ACTION if is_unexplained else _ENDINGS[record.ending]
     return [
-        RunbookSection("The incident", (f"{record.title}. {record.cause}", _ENDINGS[record.ending])),
+        RunbookSection("The incident", (f"{record.title}. {record.cause}", ending)),
         RunbookSection("Times since it began", tuple(_times(record))),
         RunbookSection("What it cost", tuple(_costs(record))),
     ]

@@ -112,7 +112,7 @@ class Session:
     def _await_trainee(self, limit_s: float) -> Ending:
         while not self._has_recovered():
             elapsed_s = self.clock.now_s() - self._struck_to_s
-            if self._first_s(Kind.PAGE) is None and elapsed_s > _SILENT_S:
+            if elapsed_s > _SILENT_S and not self._is_noticed():
                 what = f"The incident {self.cast.name} has had no effect that anybody would notice in {_SILENT_S:g} s."
                 raise RigError(what, evidence=self.cast.filled(self.cast.incident.cause), next_step="another incident")
             request = self.trainee.request(_TICK_S)
@@ -125,6 +125,13 @@ class Session:
                 self._announce(Kind.END, "The time is up. sim runs the reference repair.")
                 return Ending.OUT_OF_TIME
         return Ending.RECOVERED
+
+    def _is_noticed(self) -> bool:
+        """A trainee who watches the dashboard may be at work before any page."""
+        if self._first_s(Kind.PAGE) is not None:
+            return True
+        has_acted = self._first_s(Kind.CHANGE) is not None or bool(exercise.commands(self.site.stack_id))
+        return has_acted and self._first_s(Kind.POD, Kind.CUSTOMERS) is not None
 
     def _give_hint(self) -> None:
         hints = self.cast.incident.hints
@@ -144,20 +151,20 @@ class Session:
                 self._run(line)
         except RigError as error:  # the trainee may have done a part of it
             self._announce(Kind.END, f"{error.what} {error.evidence}")
-        recovers = partial(self._has_recovered, needs_a_page=False)
+        recovers = partial(self._has_recovered, is_over=True)
         if poll(recovers, self.clock, deadline_s=_REFERENCE_REPAIR_S, poll_s=_TICK_S):
             return self._clear_since_s
         self._announce(Kind.END, f"The stack has not recovered within {_REFERENCE_REPAIR_S:g} s.")
         return None
 
-    def _has_recovered(self, *, needs_a_page: bool = True) -> bool:
+    def _has_recovered(self, *, is_over: bool = False) -> bool:
         """Looks at the stack once. It is judged by its customers, its data and its alerts, whatever the repair was."""
         if self._failures:
             raise self._failures[0]
         now_s = self.clock.now_s()
         self._follow_customers(now_s)
         is_seen = self._follow_pods() and self._follow_pages(now_s)
-        may_end = not needs_a_page or self._first_s(Kind.PAGE) is not None
+        may_end = is_over or self._is_noticed()
         if not (is_seen and may_end) or self._pages or self._down or self._suffering_since_s is not None:
             self._clear_since_s = None
             return False

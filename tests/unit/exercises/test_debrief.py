@@ -34,6 +34,8 @@ _REPAIRED = ExerciseRecord(
     ("change", "exit_code", "words"),
     [
         ({}, 0, "Lost: 0 by the incident, 0 by the repair."),
+        ({}, 0, "without an action that sim saw"),
+        ({"first_action_s": 30.0}, 0, "You have repaired it."),
         ({"lost": {Blame.INCIDENT: 2}}, 0, "Lost: 2 by the incident, 0 by the repair."),
         ({"lost": {Blame.REPAIR: 9}}, 1, "Lost: 0 by the incident, 9 by the repair."),
         ({"repeated": {Blame.REPAIR: 1}}, 1, "Repeated: 0 by the incident, 1 by the repair."),
