@@ -69,6 +69,7 @@ class Session:
     _pages: Mapping[str, Page] = field(default_factory=dict)
     _down: set[str] = field(default_factory=set)
     _suffering_since_s: float | None = None
+    _alerted_until_s: float = float("-inf")
     _clear_since_s: float | None = None
     _hints_given: int = 0
     _failures: list[BaseException] = field(default_factory=list)
@@ -201,9 +202,11 @@ class Session:
             pages = {page.name: page for page in self.site.pages() if page.name not in self._firing_before}
         except SimError:
             return False
+        if pages:
+            self._alerted_until_s = now_s
         if self._suffering_since_s is not None:
             patience_s = _PATIENCE_WITH_ALERTS_S if self.site.has_alerts else _PATIENCE_S
-            is_due = not pages and now_s - self._suffering_since_s > patience_s
+            is_due = now_s - max(self._suffering_since_s, self._alerted_until_s) > patience_s
             if is_due or _COMPLAINT in self._pages:
                 pages[_COMPLAINT] = Page(_COMPLAINT, f"They complain that {self.crowd.complaint()}")
         for name in sorted(pages.keys() - self._pages.keys()):
