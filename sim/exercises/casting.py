@@ -20,6 +20,7 @@ _OF_SOME_TARGETS = {
     "SERVICE": "a service of the documented platform",
     "BROKER": "the documented broker",
     "VHOST": "the documented broker",
+    **dict.fromkeys(("WORKLOAD", "NAMESPACE", "REPLICAS"), "a workload that can be scaled without losing a PVC"),
     "BACKUP": "a database of the documented platform",
 }
 """The variables that not every target has, each with what it takes."""
@@ -40,7 +41,9 @@ class Cast:
 def draw(
     incidents: Mapping[str, Incident], targets: Sequence[Target], environment: str, *, name: str | None, seed: int
 ) -> Cast:
-    """Without a ``name``, any that the stack can have. Raises BadInput."""
+    """Without a ``name``, any that the stack can have. One of manifests has no ``environment``. Raises BadInput."""
+    if not environment:
+        incidents = {key: incident.for_manifests() for key, incident in incidents.items()}
     possible = possible_incidents(incidents, targets, environment)
     others = f"one that it can have: {', '.join(possible)}" if possible else "sim docs on-call, to write your own"
     if name is not None and name not in incidents:

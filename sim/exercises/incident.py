@@ -19,12 +19,17 @@ FOLDER = "incidents"
 _Texts = Annotated[tuple[str, ...], msgspec.Meta(min_length=1)]
 
 
-class Incident(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
+class Script(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """``strike`` and ``repair`` are lines for a shell, in which variables such as ``$SERVER`` are set."""
 
-    title: str
     cause: str
     hints: tuple[str, ...] = ()
+    strike: _Texts
+    repair: _Texts
+
+
+class Incident(Script, frozen=True, kw_only=True):
+    title: str
     alerts: tuple[str, ...] = ()
     """Those of the documented platform, of which at least one pages."""
     server: _Texts
@@ -34,8 +39,12 @@ class Incident(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=
     """The service of the documented platform whose pod or server it strikes. Then it fits no other stack."""
     environment: str = ""
     """The only one of the documented platform in which it works."""
-    strike: _Texts
-    repair: _Texts
+    on_manifests: Script | None = None
+    """It replaces the script on a stack of manifests, where a kubelet would restart what was killed."""
+
+    def for_manifests(self) -> Incident:
+        script = msgspec.structs.asdict(self.on_manifests) if self.on_manifests else {}
+        return msgspec.structs.replace(self, **script)
 
     @property
     def variables(self) -> set[str]:

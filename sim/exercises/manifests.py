@@ -12,6 +12,8 @@ from sim.develop.checkpoints import lending
 from sim.develop.opening import open_manifests
 from sim.errors import BadInput, RigError
 from sim.exercises.site import Customer, Page, Target
+from sim.manifests.discover.containers import at
+from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.model import Server, Workload
 from sim.stacks.saved.checkpoints import BY_EXERCISE
 from sim.support.settings.project import Project
@@ -40,6 +42,7 @@ class ManifestSite:
         self._stack = open_manifests(stack_id, only_started=True)
         self._journeys = self._stack.deployment.left_out.remaining_journeys(project.journeys)
         self._paths = list(paths_of(self._journeys, self._stack.workloads.inventory))
+        self._pod_uids: dict[str, str] = {}
         self._working: Sequence[WorkingJourney] = ()
         if not self._paths:
             what = f"Stack {stack_id} has no journey, so nobody would order during an exercise."
@@ -52,7 +55,11 @@ class ManifestSite:
             if workload.id in on_a_path and not workload.runs_to_completion:
                 server = workloads.main_server(workload)
                 kind, variables = (server.kind, self._login_of(server)) if server else ("service", {})
-                targets.append(Target(kind, workloads.pod_names(workload), variables))
+                targets.append(
+                    Target(
+                        kind, workloads.pod_names(workload), {**variables, **_scaling_of(workload, workloads.inventory)}
+                    )
+                )
         return targets
 
     def _login_of(self, server: Server) -> Mapping[str, str]:
@@ -111,5 +118,16 @@ class ManifestSite:
                 if (namespace_of(each), resource.kind, name_of(each)) in own:
                     version = each["metadata"].get("generation") or each["metadata"]["resourceVersion"]
                     found[f"{resource.kind} {name_of(each)} was changed"] = str(version)
+        # One that only goes keeps its entry: the incident may still be scaling down.
         pods = self._stack.engine.pods.all()
-        return found | {f"the pod of {name} was replaced": uid_of(each) for name, each in pods.items()}
+        self._pod_uids |= {f"the pod of {name} was replaced": uid_of(each) for name, each in pods.items()}
+        return found | self._pod_uids
+
+
+def _scaling_of(workload: Workload, inventory: Inventory) -> Mapping[str, str]:
+    """Empty for one that an operator would scale back, or that would lose its PVCs."""
+    policy = at(inventory.objects.get(workload.id), "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled")
+    if workload.id.kind not in {"Deployment", "StatefulSet"} or workload.created_for or policy == "Delete":
+        return {}
+    name = f"{workload.id.kind.lower()}/{workload.name}"
+    return {"WORKLOAD": name, "NAMESPACE": workload.namespace, "REPLICAS": str(workload.replicas)}

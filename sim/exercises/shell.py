@@ -15,8 +15,11 @@ from sim.support.pipes import child_environment
 from sim.support.settings.project import STACK_VARIABLE
 
 _TIMEOUT_S = 300.0
-_PROGRAMS = 'python() { "$SIM_PYTHON" -P "$@"; }; sim() { python -m sim "$@"; }'
-"""Those of this process, whatever the PATH has."""
+_PROGRAMS = """\
+python() { "$SIM_PYTHON" -P "$@"; }
+sim() { python -m sim "$@"; }
+kubectl() { sim cluster kubectl --stack "$SIM_STACK" -- "$@"; }"""
+"""Those of this process, whatever the PATH has. No line reaches the cluster of the user's own kubeconfig."""
 
 
 def run_line(line: str, stack_id: str, variables: Mapping[str, str]) -> str:

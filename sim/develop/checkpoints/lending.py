@@ -9,11 +9,14 @@ from sim.develop.attaching import undo_drills
 from sim.develop.checkpoints.resetting import heal
 from sim.develop.opening import open_manifests
 from sim.develop.stack import ManifestStack
-from sim.errors import RigError, SimError
+from sim.errors import Refused, RigError, SimError
 from sim.stacks.saved import checkpoints, freshness, state
 from sim.stacks.saved.checkpoints import BY_EXERCISE, SET_ASIDE, restarting
 from sim.stacks.watchdog import start_watchdog
+from sim.support.waiting import poll
+from sim.verify.cluster.view import CONTROLLERS
 
+_POD_TIMEOUT_S = 180.0
 _Afterwards = Callable[[ManifestStack], None]
 
 
@@ -50,14 +53,31 @@ def _give_back(stack: ManifestStack, ownership: ExitStack, afterwards: _Afterwar
             if checkpoint := checkpoints.load(stack.id, SET_ASIDE):
                 with suppress(SimError):  # a fault that cannot be undone ends with its container
                     heal(stack.checkpoints)
-                    if checkpoint.taken_by == BY_EXERCISE:  # a trainee may have scaled a workload to 0
-                        undo_drills(stack.running, stack.deployment)
+                if checkpoint.taken_by == BY_EXERCISE:
+                    _bring_pods_back(stack)
                 notes += (f"After the return of its data, {problem}" for problem in stack.checkpoints.give_back())
             afterwards(stack)
         except SimError as error:
             notes.append(f"The return has failed. {error.what} {error.evidence}")
         finally:
             checkpoints.leave_notes(stack.id, notes)
+
+
+def _bring_pods_back(stack: ManifestStack) -> None:
+    """A checkpoint returns to the pods that are there. An incident or its trainee may have scaled some away."""
+    api, engine = stack.running.api, stack.engine
+    undo_drills(stack.running, stack.deployment)
+    for workload in stack.workloads.by_name.values():
+        if workload.id.kind in {"Deployment", "StatefulSet"} and not workload.created_for:
+            replicas = {"spec": {"replicas": workload.replicas}}
+            with suppress(Refused):  # the trainee has deleted it
+                api.patch(CONTROLLERS[workload.id.kind], workload.namespace, workload.name, replicas)
+
+    def have_all_started() -> bool:
+        pods = engine.pods.all()
+        return all(name in pods and pods[name]["status"].get("phase") == "Running" for name in engine.lasting)
+
+    poll(have_all_started, stack.clock, deadline_s=_POD_TIMEOUT_S, poll_s=1.0)
 
 
 def require_ready(problems: list[str]) -> None:

@@ -63,15 +63,15 @@ def test_a_repair_with_kubectl_passes_and_is_in_the_timeline(tmp_path):
     with exercise(_STACK, "database-down", tmp_path) as running:
         running.await_page()
         assert running.stays_broken()
-        deleted = sim(_STACK, "cluster kubectl", "--", "-n", "shop", "delete", "pod", "mysql-0")
-        assert not deleted.returncode, deleted.stderr
+        scaled = sim(_STACK, "cluster kubectl", "--", "-n", "shop", "scale", "statefulset/mysql", "--replicas=1")
+        assert not scaled.returncode, scaled.stderr
         record = running.record(exit_code=0)
-    assert any(entry["text"].endswith("was replaced") for entry in record["timeline"])
+    assert "StatefulSet mysql was changed" in [entry["text"] for entry in record["timeline"]]
     assert _is_as_before()
 
 
-def test_the_stack_gets_its_data_back_after_kill_9(tmp_path):
-    with exercise(_STACK, "half-rotated-password", tmp_path) as running:
+def test_the_stack_gets_its_pods_and_data_back_after_kill_9(tmp_path):
+    with exercise(_STACK, "database-down", tmp_path) as running:
         running.await_page()
         running.process.send_signal(signal.SIGKILL)
 

@@ -34,16 +34,21 @@ def test_each_has_hints_valid_lines_and_alerts_with_a_runbook(name):
     assert incident.alerts
     assert all(alert in rules and f"## {alert}\n" in runbook for alert in incident.alerts)
     assert f"`{name}`" in _GUIDE
-    for line in (*incident.strike, *incident.repair):
+    for line in (
+        *incident.strike,
+        *incident.repair,
+        *incident.for_manifests().strike,
+        *incident.for_manifests().repair,
+    ):
         subprocess.run(["sh", "-n", "-c", line], check=True)
 
 
 def test_a_lost_quorum_on_one_node_is_refused_with_those_that_it_can_have():
     with pytest.raises(BadInput, match="rabbitmq on a journey's path, with 3 pods") as refused:
-        draw(known_incidents(), [_ONE_NODE], "", name="lost-quorum", seed=1)
+        draw(known_incidents(), [_ONE_NODE], "development", name="lost-quorum", seed=1)
     assert refused.value.next_step == "one that it can have: publishers-blocked"
 
-    cast = draw(known_incidents(), [_THREE_NODES], "", name="lost-quorum", seed=1)
+    cast = draw(known_incidents(), [_THREE_NODES], "development", name="lost-quorum", seed=1)
     assert len({cast.variables["SERVER"], cast.variables["OTHER_SERVER"]}) == 2
 
 
@@ -54,11 +59,21 @@ def test_an_incident_fits_only_where_its_variables_have_a_value(variables, fits)
     assert "dropped-table" not in possible
 
 
+def test_on_manifests_a_workload_is_scaled_down_if_it_may_be():
+    scalable = Target("mysql", ["db"], {"WORKLOAD": "statefulset/db", "NAMESPACE": "shop", "REPLICAS": "1"})
+    cast = draw(known_incidents(), [scalable], "", name="database-down", seed=1)
+    assert list(map(cast.filled, cast.incident.strike)) == ["kubectl -n shop scale statefulset/db --replicas=0"]
+    with pytest.raises(BadInput, match="without losing a PVC"):
+        draw(known_incidents(), [Target("mysql", ["db"])], "", name="database-down", seed=1)
+
+
 def test_a_seed_draws_the_same_incident_and_server_as_its_name_does():
     targets = [_THREE_NODES, Target("mysql", ["a"]), Target("mysql", ["b"])]
-    casts = [draw(known_incidents(), targets, "", name=None, seed=seed) for seed in range(40)]
+    casts = [draw(known_incidents(), targets, "development", name=None, seed=seed) for seed in range(40)]
     assert len({cast.name for cast in casts}) == 4
-    assert casts == [draw(known_incidents(), targets, "", name=cast.name, seed=seed) for seed, cast in enumerate(casts)]
+    assert casts == [
+        draw(known_incidents(), targets, "development", name=cast.name, seed=seed) for seed, cast in enumerate(casts)
+    ]
 
 
 @pytest.mark.parametrize(("name", "message"), [(None, "No incident fits"), ("lost-qorum", "lost-quorum")])
