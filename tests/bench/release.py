@@ -21,8 +21,8 @@ RELEASED = "f96bcfd5"
 TARGETS = {
     "main-job": 0.75,
     "full": 1.0,
-    "shop": 0.5,
-    "faulty-shop": 0.5,
+    "shop": 0.9,
+    "faulty-shop": 0.9,
     "shop-drills": 0.6,
     "faulty-shop-drills": 0.6,
     "tutorial": 0.6,
