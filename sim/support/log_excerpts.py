@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
+from collections.abc import Sequence
 
 _FRAME = re.compile(r'\s+(at |from |File "|\.\.\. \d+ |/\S+:\d+)|#\d+ |\s*[\^~]+$')
 _PYTHON_FRAME = re.compile(r'\s+File "')
@@ -11,6 +13,8 @@ _ERROR = re.compile(
     r"|cannot|could not|unable to)"
     r"(?![\w/-]|\.\w)|\w(Error|Exception)\b|^\w+\.(exceptions|errors)\.\w"
 )
+_WITH_A_DIGIT = re.compile(r"\b[^\W\d]*\d\w*")
+_HTTP_STATUS = re.compile(r"""(?:" |(?i:status)(?:_?(?i:code))?"?[=:] ?)([1-5]\d\d)\b""")
 _HARMLESS = "AH00558"
 """Apache in a pod always says that it could not determine its name."""
 _LOST_CONNECTION = re.compile(
@@ -56,6 +60,24 @@ def significant_lines(log: str, most: int = 4) -> list[str]:
     if errors and errors[-1] not in end:
         return [errors[-1], *end[1:]]
     return end
+
+
+def telling_lines(lines: Sequence[str], most: int) -> dict[int, int]:
+    """The position of each → how many lines differ from it only in their numbers and ids.
+
+    The first errors are chosen, and then the last of the others. An access log thus takes one place, not all.
+    """
+    written = [line for line in lines if line.strip()]
+    readable = set(_without_frames(written))
+    first_of_shape: dict[str, int] = {}
+    times: Counter[int] = Counter()
+    for position, line in enumerate(lines):
+        if line in readable:
+            shape = " ".join([_WITH_A_DIGIT.sub("0", line), *_HTTP_STATUS.findall(line)])
+            times[first_of_shape.setdefault(shape, position)] += 1
+    errors = [position for position in times if error_lines(lines[position])]
+    chosen = list(dict.fromkeys([*errors[: most - 1], *reversed(times)]))[:most]
+    return {position: times[position] for position in sorted(chosen)}
 
 
 def _without_frames(lines: list[str]) -> list[str]:

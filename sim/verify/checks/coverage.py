@@ -51,7 +51,7 @@ def covered_in(observations: Sequence[Observation], inventory: Inventory) -> dic
     resources = {
         str(workload.id): str(workload.created_for) for workload in inventory.workloads if workload.created_for
     }
-    writes = writes_by_entry(observations)
+    writes = writes_by_entry(observations, inventory)
     return {
         subject: Covered(
             is_workload=subject in workloads,

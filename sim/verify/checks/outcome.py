@@ -39,14 +39,32 @@ class Application:
 
 
 @dataclass(frozen=True, slots=True)
+class DrillWrites:
+    """A journey's writes that were acknowledged during one drill and ``counted``, and those that it has harmed.
+
+    It may also have harmed earlier ones. Without a ``drill``: those from before the first, and between two.
+    """
+
+    drill: str
+    counted: int
+    lost: int = 0
+    stuck: int = 0
+    repeated: int = 0
+
+
+@dataclass(frozen=True, slots=True)
 class JourneyWrites:
-    """Of a journey's acknowledged writes through its ``entries``: those ``counted`` after a drill, and still there."""
+    """Of a journey's acknowledged writes through its ``entries``: those ``counted`` after a drill, and still there.
+
+    ``by_drill`` adds up to these; a report of an earlier release has none.
+    """
 
     journey: str
     entries: tuple[str, ...]
     sent: int
     counted: int
     survived: int
+    by_drill: tuple[DrillWrites, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from enum import IntEnum
 
+from sim.history import Observation
+from sim.manifests.discover.inventory import Inventory
 from sim.manifests.discover.supplied import is_supplied
 from sim.manifests.discover.workload_names import shortest_name
 from sim.result import LIVE_STEPS, Result, Step
@@ -65,17 +67,21 @@ class Breadth(IntEnum):
 
 def repeats_in(evidence: VerifyEvidence, results: Iterable[Result]) -> tuple[Repeat, ...]:
     """A repeat for each failure of a live step."""
-    finder = RepeatFinder(evidence)
+    finder = RepeatFinder(evidence.observations, evidence.inventory)
     failures = (result for result in results if result.status is Status.FAIL and result.rule.step in LIVE_STEPS)
     return tuple(map(finder.repeat_of, failures))
 
 
+def direction_of(result: Result) -> str:
+    """The drill of a finding that is about the change."""
+    return ops.ROLLBACK if result.rule.name.startswith(OF_ROLLBACK) else ops.UPGRADE
+
+
 class RepeatFinder:
-    def __init__(self, evidence: VerifyEvidence) -> None:
-        inventory = evidence.inventory
-        turns = TurnEnd.all_in(last_attempts(evidence.observations))
+    def __init__(self, observations: Sequence[Observation], inventory: Inventory) -> None:
+        turns = TurnEnd.all_in(last_attempts(observations))
         self._turns = [turn for turn in turns if turn.option is not None]
-        self._needs = all_needs(evidence.observations)
+        self._needs = all_needs(observations)
         self._behind_service = {
             str(service.id): {str(workload.id) for workload in service.workloads} for service in inventory.services
         }
@@ -86,15 +92,13 @@ class RepeatFinder:
 
     def repeat_of(self, result: Result) -> Repeat:
         if is_of_the_change(result):
-            direction = ops.ROLLBACK if result.rule.name.startswith(OF_ROLLBACK) else ops.UPGRADE
-            return Repeat(result.key, Step.SURVIVES, direction)
+            return Repeat(result.key, Step.SURVIVES, direction_of(result))
         if result.rule in {cron_jobs.FAILS, cron_jobs.DELETES_DATA}:
             return Repeat(result.key, Step.SURVIVES, ops.CRON_JOBS, (self._names[result.subject],))
-        workloads, concerned = self._concerned(result)
-        turns = [turn for turn in self._turns if not concerned.isdisjoint(turn.hit)]
-        if result.rule.step is not Step.SURVIVES or not turns:
+        turn = self.turn_of(result)
+        if turn is None:
             return Repeat(result.key, result.rule.step)
-        turn = _most_significant(result, turns, workloads)
+        workloads, concerned = self._concerned(result)
         hit = [workload for workload in turn.hit if workload in concerned]
         if any(map(is_supplied, hit)):  # such a server is drilled with the workloads that need it
             hit = [
@@ -106,6 +110,15 @@ class RepeatFinder:
         needs_the_outage = result.rule.name == "collateral-failure" and turn.option in _HANGING
         drill = f"outage,{turn.option}" if needs_the_outage else turn.option
         return Repeat(result.key, Step.SURVIVES, drill=drill or "", workloads=names)
+
+    def turn_of(self, result: Result) -> TurnEnd | None:
+        """The turn that has shown it, or else the one that is most likely to."""
+        workloads, concerned = self._concerned(result)
+        turns = [turn for turn in self._turns if not concerned.isdisjoint(turn.hit)]
+        return _most_significant(result, turns, workloads) if turns and result.rule.step is Step.SURVIVES else None
+
+    def workloads_of(self, result: Result) -> set[str]:
+        return self._behind_service.get(result.subject, {result.subject})
 
     def turns_for(self, result: Result, breadth: Breadth) -> Turns:
         """Those that measure it again. For a finding of an upgrade, they only restart its workloads."""
@@ -133,7 +146,7 @@ class RepeatFinder:
 
     def _concerned(self, result: Result) -> tuple[set[str], set[str]]:
         """Its own workloads; and those with the ones whose faults may have caused it."""
-        workloads = self._behind_service.get(result.subject, {result.subject})
+        workloads = self.workloads_of(result)
         return workloads, workloads | set(result.facts.faulted) | self._needs.get(result.subject, set())
 
     def _pairs(self, drills: Iterable[str], subjects: Collection[str]) -> Turns:

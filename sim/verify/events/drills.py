@@ -16,7 +16,7 @@ from sim.verdict import Fidelity
 from sim.verify.events import operations as ops
 from sim.verify.events.common import Awaited, NotReady
 from sim.verify.events.drill_facts import DrillFacts, Reason
-from sim.verify.events.event import Event, inline_if
+from sim.verify.events.event import Event, Record, inline_if
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -131,6 +131,24 @@ class TurnEnd(Event, Timed):
     facts: DrillFacts
     option: str | None = None
     """The drill, as ``--drills`` names it. An earlier version has not recorded it."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class LoggedLine(Record):
+    """``after_s``: since the fault began. ``times``: how many lines differ from it only in their numbers and ids."""
+
+    after_s: float
+    log: str
+    times: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class TurnLog(Event):
+    """The telling lines that a workload's pods have logged between a fault and the end of its turn."""
+
+    op = ops.TURN_LOG
+
+    lines: tuple[LoggedLine, ...]
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -113,6 +113,7 @@ ROUTE_CHECKED = "route-checked"
 SYMPTOM = "symptom"
 DISTURBED = "disturbed"
 LAST_LOG = "last-log"
+TURN_LOG = "turn-log"
 WATCH_ENDED = "watch-ended"
 
 ON_EMPTY_VOLUMES, BEFORE, AFTER = "on-empty-volumes", "before", "after"

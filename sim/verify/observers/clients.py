@@ -33,6 +33,7 @@ from sim.verify.observers.pod_changes import PodChanges
 from sim.verify.observers.reconnection import Reconnecting
 from sim.verify.observers.servers.server_contents import watch_contents
 from sim.verify.observers.storage.kept_files import KeptFiles
+from sim.verify.observers.turn_logs import TurnLogs
 from sim.verify.observers.turn_observer import Disturbance, TurnObserver, record_disturbance
 from sim.verify.observers.workers import Workers, watch_workers
 from sim.verify.options import LiveOptions
@@ -73,6 +74,7 @@ class Watch:
     turn: Disturbance
     requests: Requests
     reconnecting: Reconnecting
+    logs: TurnLogs
     observers: Sequence[TurnObserver]
     fault_s: float | None = None
     working: Sequence[ServicePath] = ()
@@ -102,6 +104,7 @@ class Watch:
         for observer in self.observers:
             observer.before_fault(self.turn)
         self.fault_s = self.turn.recorder.clock.now_s()
+        self.logs.fault_begins()
         self.working = self.requests.working()
         self.reconnecting.note_ready_pods()
 
@@ -131,6 +134,7 @@ class Clients:
     routes: Routes
     changes: PodChanges
     workers: Workers
+    logs: TurnLogs
     observers: Sequence[TurnObserver] = ()
     reconnecting: Reconnecting = field(init=False)
 
@@ -150,8 +154,10 @@ class Clients:
         with ExitStack() as stack:
             self.changes.recorder = recorder
             stack.callback(setattr, self.changes, "recorder", between_drills)
+            stack.enter_context(self.logs.recording(recorder, self._with_their_clients(workloads)))
             requests = stack.enter_context(requesting(platform, recorder, self.routes, replaced))
-            watch = Watch(Disturbance(recorder, facts, workloads), requests, self.reconnecting, self.observers)
+            turn = Disturbance(recorder, facts, workloads)
+            watch = Watch(turn, requests, self.reconnecting, self.logs, self.observers)
             stack.enter_context(greeting_new_pods(platform, recorder, self.routes.all, replaced))
             stack.callback(self._record_disturbance, watch)
             yield watch
@@ -169,6 +175,11 @@ class Clients:
                     lost_s=platform.lost_s(watch.fault_s),
                 )
             )
+
+    def _with_their_clients(self, targets: Sequence[Workload]) -> list[Workload]:
+        hit = {target.id for target in targets}
+        programs = (program for program in self.platform.programs() if program.id not in hit)
+        return [*targets, *(program for program in programs if not hit.isdisjoint(self.needs.get(program.id, ())))]
 
     def why_unsteady(self) -> str:
         """Says what no longer works as it did before the first drill; empty if all does."""
@@ -220,12 +231,14 @@ def observing(platform: Deployed, needs: Needs, routes: Routes, journeys: TurnOb
     recorder = platform.recorder.of(ops.SURVIVES)
     changes = PodChanges(platform, recorder)
     changes.start()
+    logs = TurnLogs(platform)
+    logs.start()
     try:
         workers = watch_workers(platform, recorder, needs)
         observers: list[TurnObserver] = [watch_contents(platform, recorder), workers]
         if platform.cluster.capabilities.controls_nodes:
             observers.append(KeptFiles(platform))
         # The journeys come last: their writes are counted once all workers are back.
-        yield Clients(platform, needs, routes, changes, workers, [*observers, journeys])
+        yield Clients(platform, needs, routes, changes, workers, logs, [*observers, journeys])
     finally:
         changes.recorder = None

@@ -11,9 +11,9 @@ from sim.checks.recovery import lasted
 from sim.report.charts.operations_timeline import operations_timeline
 from sim.support.wording import counted
 from sim.verify.report.charts.strips import as_operations
-from sim.verify.report.pictures.timelines import CHECKS, REQUESTS, Strip, Writes
+from sim.verify.report.pictures.strip import CHECKS, JOURNEY, REQUESTS, WRITES, Strip, Writes
 
-_NOUNS = {CHECKS: "availability check"}
+_NOUNS = {CHECKS: "availability check", WRITES: "test write", JOURNEY: "write"}
 _HARM = "harm"
 _PLAIN = ""
 _QUIET = "quiet"
@@ -36,19 +36,22 @@ class StripRow:
 
 @dataclass(frozen=True, slots=True)
 class DrillFigure:
-    """All strips of one drill. ``closer``: the first strip in detail, if anything happened to it."""
+    """All strips of one drill. ``closer``: the name of the first that had downtime, and its picture in detail."""
 
     name: str
     is_harmful: bool
     summary: str
     ticks_s: Sequence[float]
     strips: Sequence[StripRow]
-    closer: Markup | None
+    closer: tuple[str, Markup] | None
 
 
 def close_up(strip: Strip, drill: str) -> Markup | None:
-    """A timeline of the strip's operations; None if nothing happened to it, or if none of them succeeded."""
-    if not strip.failed and not strip.downtime_s:
+    """A timeline of the strip's operations; None if none failed or none succeeded.
+
+    It knows only answers, so it would show a write that was lost later as a good one.
+    """
+    if not (strip.failed or strip.downtime_s) or (strip.writes and strip.writes.harmed):
         return None
     operations = as_operations(strip, drill)
     return operations_timeline(operations) if operations else None
@@ -61,16 +64,20 @@ def strip_words(strip: Strip, *, is_failing: bool) -> list[_Phrase]:
     """
     words = []
     writes = strip.writes
-    if writes and writes.lost_s:
-        words.append(_lost_writes(writes))
+    if writes and strip.asked == JOURNEY:
+        words += _journey_writes(writes)
+    elif writes and writes.lost_s:
+        words.append(_harm(f"{len(writes.lost_s)} of {counted(writes.acknowledged, 'test write')} lost", writes))
     if not strip.is_back:
         words.append((_HARM if is_failing else _PLAIN, "not recovered in time"))
     if not strip.done:
         words.append((_QUIET, "not checked: nothing was sent to it"))
     elif strip.failed or not writes:
         words.append(_failed_operations(strip))
-    if writes and not writes.lost_s:
-        words.append((_QUIET, f"none of {counted(writes.acknowledged, 'write')} lost"))
+    if strip.asked == JOURNEY and not writes:
+        words.append((_QUIET, "none counted"))
+    elif strip.asked != JOURNEY and writes and not writes.lost_s:
+        words.append((_QUIET, f"none of {counted(writes.acknowledged, 'test write')} lost"))
     if strip.downtime_s:
         words.append((_PLAIN, f"down for {lasted(strip.downtime_s * 1000)}"))
     if strip.restarts_s:
@@ -78,9 +85,20 @@ def strip_words(strip: Strip, *, is_failing: bool) -> list[_Phrase]:
     return words
 
 
-def _lost_writes(writes: Writes) -> _Phrase:
-    text = f"{len(writes.lost_s)} of {counted(writes.acknowledged, 'write')} lost"
-    return (_HARM, text) if writes.is_finding else (_PLAIN, f"{text} (allowed)")
+def _journey_writes(writes: Writes) -> list[_Phrase]:
+    words = [(_PLAIN, f"{writes.acknowledged} acknowledged")]
+    if writes.lost_s:
+        of_earlier = f" ({writes.lost_of_earlier} from before)" if writes.lost_of_earlier else ""
+        words.append(_harm(f"{len(writes.lost_s)} lost{of_earlier}", writes))
+    if writes.stuck_s:
+        words.append(_harm(f"{len(writes.stuck_s)} stuck", writes))
+    if writes.repeated_s:
+        words.append(_harm(f"{len(writes.repeated_s)} repeated", writes))
+    return words if writes.harmed else [*words, (_QUIET, "none lost")]
+
+
+def _harm(text: str, writes: Writes) -> _Phrase:
+    return (_PLAIN, f"{text} ({writes.excuse})") if writes.excuse else (_HARM, text)
 
 
 def _failed_operations(strip: Strip) -> _Phrase:
@@ -91,18 +109,25 @@ def _failed_operations(strip: Strip) -> _Phrase:
 
 def drill_summary(strips: Sequence[Strip]) -> str:
     """How many workloads the drill has hit, and the sum of what happened to them."""
-    lost = sum(len(strip.writes.lost_s) for strip in strips if strip.writes)
+    of_journeys = [strip.writes for strip in strips if strip.writes and strip.asked == JOURNEY]
+    lost = sum(len(writes.lost_s) for writes in of_journeys)
+    stuck = sum(len(writes.stuck_s) for writes in of_journeys)
+    repeated = sum(len(writes.repeated_s) for writes in of_journeys)
+    lost_tests = sum(len(strip.writes.lost_s) for strip in strips if strip.writes and strip.asked != JOURNEY)
     not_recovered = sum(not strip.is_back for strip in strips)
     failed = sum(strip.failed for strip in strips if strip.asked == REQUESTS)
     restarts = sum(len(strip.restarts_s) for strip in strips)
     longest_s = max(strip.downtime_s for strip in strips)
     amounts = {
-        f"{counted(lost, 'write')} lost": lost,
+        f"{counted(lost, 'write')} of journeys lost": lost,
+        f"{stuck} stuck": stuck,
+        f"{repeated} repeated": repeated,
+        f"{counted(lost_tests, 'test write')} lost": lost_tests,
         f"{not_recovered} not recovered in time": not_recovered,
         f"{counted(failed, 'request')} failed": failed,
         counted(restarts, "restart"): restarts,
         f"down for up to {lasted(longest_s * 1000)}": longest_s,
     }
     effects = [text for text, amount in amounts.items() if amount]
-    workloads = counted(len({strip.subject for strip in strips}), "workload")
+    workloads = counted(len({strip.subject for strip in strips if strip.asked != JOURNEY}), "workload")
     return ", ".join([workloads, *effects])

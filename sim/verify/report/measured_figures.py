@@ -12,6 +12,8 @@ from sim.report.charts.svg import ticks
 from sim.result import Result, Step
 from sim.support.wording import counted, some
 from sim.verify.causes.edits import name_of
+from sim.verify.events.journey_names import journey_name
+from sim.verify.report.causes import Cause
 from sim.verify.report.charts.connection_matrix import Matrix, connection_matrix
 from sim.verify.report.charts.strips import draw_strip
 from sim.verify.report.drill_figures import DrillFigure, StripRow, close_up, drill_summary, strip_words
@@ -20,7 +22,9 @@ from sim.verify.report.model import Report
 from sim.verify.report.pictures.blast import Blast, Client
 from sim.verify.report.pictures.journeys import JourneyPath
 from sim.verify.report.pictures.measured import Measured
-from sim.verify.report.pictures.timelines import Strip, Timeline
+from sim.verify.report.pictures.scenes import Scene
+from sim.verify.report.pictures.strip import JOURNEY, Strip
+from sim.verify.report.pictures.timelines import Timeline
 
 _MAX_FAULTED_NAMES = 2
 
@@ -40,6 +44,9 @@ class MeasuredFigures(Figures):
     def drills(self) -> list[DrillFigure]:
         return [self._drill(timeline) for timeline in self._measured.timelines]
 
+    def drawn_drills(self) -> set[str]:
+        return {timeline.drill for timeline in self._measured.timelines}
+
     def _drill(self, timeline: Timeline) -> DrillFigure:
         strips = timeline.strips
         ticks_s = ticks(max(1.0, *(strip.end_s for strip in strips)), 6)
@@ -50,12 +57,26 @@ class MeasuredFigures(Figures):
             summary=drill_summary(strips),
             ticks_s=ticks_s,
             strips=rows,
-            closer=close_up(strips[0], timeline.drill),
+            closer=self._closer(timeline),
         )
+
+    def _closer(self, timeline: Timeline) -> tuple[str, Markup] | None:
+        for strip in timeline.strips:
+            if strip.asked != JOURNEY and (picture := close_up(strip, timeline.drill)):
+                return self.name(strip.subject), picture
+        return None
+
+    def scene(self, cause: Cause) -> Scene | None:
+        """The drills of its findings that the page draws, and the first logs that one of them has."""
+        scenes = [self._measured.scenes[result.key] for result in cause.results if result.key in self._measured.scenes]
+        scenes.sort(key=lambda scene: not scene.logs)
+        drawn = self.drawn_drills()
+        drills = dict.fromkeys(drill for scene in scenes for drill in scene.drills if drill in drawn)
+        return Scene(tuple(drills), scenes[0].logs) if drills else None
 
     def _strip_row(self, strip: Strip, span_s: float) -> StripRow:
         return StripRow(
-            name=self.name(strip.subject),
+            name=f"journey {journey_name(strip.subject)}" if strip.asked == JOURNEY else self.name(strip.subject),
             note=self._strip_note(strip),
             picture=draw_strip(strip, span_s),
             words=strip_words(strip, is_failing=strip.subject in self._failed_a_drill),
@@ -65,7 +86,7 @@ class MeasuredFigures(Figures):
         """Says what the fault hit instead of the workload, and whether a stand-in ran."""
         parts = []
         if len(strip.without) > _MAX_FAULTED_NAMES:
-            parts.append(f"fault on {len(strip.without)} others")
+            parts.append(f"fault on {len(strip.without)} {'workloads' if strip.asked == JOURNEY else 'others'}")
         elif strip.without:
             parts.append(f"fault on {self.names(strip.without)}")
         if strip.subject in self._stand_ins:

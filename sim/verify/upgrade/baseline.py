@@ -166,13 +166,14 @@ class Comparison:
             old_runs = self._with_all_steps(old, old_runs)
         new_predictions, old_predictions = _predictions(new_runs), _predictions(old_runs)
         partial_steps = set(old.steps) - {run.step for run in old_runs}
+        seen = evidence()
         remeasuring = Remeasuring(
             new=_results_of(new_runs),
             old=_results_of(old_runs),
             measured_steps={run.step for run in old_runs},
             predicted_anew=new_predictions - old_predictions,
             changes_with=lambda results, by_chance: changes_with(OldResults(results, by_chance, partial_steps)),
-            turns_for=RepeatFinder(evidence()).turns_for,
+            turns_for=RepeatFinder(seen.observations, seen.inventory).turns_for,
             measure_old=partial(self._measure, old, _OLD_FOLDER),
             measure_new=partial(self._measure, self._new_again, _AGAIN_FOLDER),
         )

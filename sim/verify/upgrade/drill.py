@@ -26,6 +26,7 @@ from sim.verify.events.upgrade import UpgradeBegan, Upgraded
 from sim.verify.observers.http.http_requests import Routes, requesting
 from sim.verify.observers.journeys.observer import Journeys
 from sim.verify.observers.last_look import take_last_look
+from sim.verify.observers.turn_logs import TurnLogs
 from sim.verify.observers.turn_observer import Disturbance, record_disturbance
 from sim.verify.upgrade import data, files, services
 from sim.verify.upgrade.downtime import Downtime
@@ -67,8 +68,12 @@ class TransitionDrill:
         transition.note_old_pods()
         servers = self.servers.prepare(touched)
         old_files = files.note_files(transition.before, transition.after)
-        awaited, ready = self._apply_under_load(servers)
-        with self._watching_symptoms(ready):
+        logs = TurnLogs(transition.after)
+        logs.start()
+        with ExitStack() as stack:
+            stack.enter_context(logs.recording(transition.recorder, transition.after.workloads))
+            awaited, ready = self._apply_under_load(servers, logs)
+            stack.enter_context(self._watching_symptoms(ready))
             self._say("logging in, and reading the data")
             self.servers.check(servers, {workload.id for workload in ready})
             long_running = [workload for workload in ready if not workload.runs_to_completion]
@@ -109,7 +114,7 @@ class TransitionDrill:
         self.journeys.move_to(transition.after)
         self.journeys.after_fault(Disturbance(transition.recorder, self.facts, hit), down)
 
-    def _apply_under_load(self, servers: Sequence[Succession]) -> tuple[list[Workload], list[Workload]]:
+    def _apply_under_load(self, servers: Sequence[Succession], logs: TurnLogs) -> tuple[list[Workload], list[Workload]]:
         """Applies the version amid writes and requests, and records the rollouts.
 
         Returns the workloads that were expected to become Ready, and those of them that have.
@@ -121,6 +126,7 @@ class TransitionDrill:
         with journeys.during(turn), self._load(servers) as gaps:
             journeys.before_fault(turn)
             began_s = clock.now_s()
+            logs.fault_begins()
             transition.recorder.record(UpgradeBegan(target="", outcome=Outcome.OK))
             self._say("applying the other version")
             transition.update.apply()

@@ -24,6 +24,11 @@ def part_of(drill: str, attempt: int) -> str:
     return drill if attempt == 1 else f"{drill}, {_ORDINALS[attempt]} attempt"
 
 
+def drills_of_parts(observations: Iterable[Observation]) -> dict[str, str]:
+    """The part of each attempt → the name of its drill."""
+    return {part_of(attempt.drill, attempt.number): attempt.drill for attempt in AttemptEnd.all_in(observations)}
+
+
 def is_a_drill(part: str) -> bool:
     """Whether that part of the history is an attempt of any drill but the upgrade."""
     return part not in _OTHER_PARTS and part != ops.SURVIVES
@@ -98,7 +103,7 @@ def last_finished(observations: Sequence[Observation]) -> dict[tuple[int, int], 
 def _keep_attempts(observations: Sequence[Observation], chosen: Collection[AttemptEnd]) -> list[Observation]:
     """The history without the other attempts, and with the chosen ones under their drill's own name."""
     attempts = AttemptEnd.all_in(observations)
-    drill_of_part = {part_of(attempt.drill, attempt.number): attempt.drill for attempt in attempts}
+    drill_of_part = drills_of_parts(observations)
     kept = []
     for observation in without_attempts(observations, [attempt for attempt in attempts if attempt not in chosen]):
         drill = drill_of_part.get(observation.scenario, observation.scenario)

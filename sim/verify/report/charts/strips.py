@@ -11,7 +11,7 @@ from markupsafe import Markup
 from sim.history import Outcome
 from sim.report.charts.operations import STACK, Band, Operations
 from sim.report.charts.svg import box, element, path
-from sim.verify.report.pictures.timelines import Strip
+from sim.verify.report.pictures.strip import Strip
 
 _WIDTH = 1000.0
 _HEIGHT = 30.0
@@ -20,8 +20,7 @@ _BAR_HEIGHT = 14.0
 _MIN_FAULT_WIDTH = 3
 _MAX_SLICES = 150
 _MIN_SLICE_DURATION_S = 0.5
-_LOST = "lost"
-_WORST_LAST = (*(f"op {outcome.value.lower()}" for outcome in STACK), _LOST)
+_WORST_LAST = (*(f"op {outcome.value.lower()}" for outcome in STACK), "repeated", "stuck", "lost")
 """The CSS classes of a slice of time."""
 
 
@@ -57,9 +56,10 @@ def _stretches(strip: Strip, span_s: float) -> Iterator[tuple[float, float, str]
     for t_s, outcome in strip.done:
         index = int(t_s / slice_s)
         worst_of_slice[index] = max(worst_of_slice[index], STACK.index(outcome))
-    if strip.writes:
-        for t_s in strip.writes.lost_s:
-            worst_of_slice[int(t_s / slice_s)] = _WORST_LAST.index(_LOST)
+    if writes := strip.writes:
+        for harm, times_s in (("repeated", writes.repeated_s), ("stuck", writes.stuck_s), ("lost", writes.lost_s)):
+            for t_s in times_s:
+                worst_of_slice[int(t_s / slice_s)] = _WORST_LAST.index(harm)
     slice_count = max(worst_of_slice, default=-1) + 1
     for rank, stretch in groupby(range(slice_count), worst_of_slice.get):
         if rank is not None:
@@ -71,6 +71,5 @@ def as_operations(strip: Strip, drill: str) -> Operations | None:
     """The strip as the timeline of ``sim run`` takes it; None if no operation succeeded."""
     if all(outcome is not Outcome.OK for _, outcome in strip.done):
         return None
-    end_s = max(strip.end_s, strip.done[-1][0])
     fault = Band(drill, *strip.fault_s, healed=True)
-    return Operations(origin_s=0.0, end_s=end_s, done=strip.done, bands=(fault,), leaders=())
+    return Operations(origin_s=0.0, end_s=strip.end_s, done=strip.done, bands=(fault,), leaders=())

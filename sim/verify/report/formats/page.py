@@ -23,6 +23,7 @@ from sim.verify.report.gaps import gaps_of
 from sim.verify.report.model import Report
 from sim.verify.report.summary import journey_advice, step_lines, verdict_sentence
 from sim.verify.report.words import replacement_rows, single_points
+from sim.verify.report.write_rows import write_rows
 
 _PAGES = Pages(Path(__file__).with_name("templates"), "verify.css")
 
@@ -62,6 +63,7 @@ def render_page(report: Report) -> str:
         differences=difference_rows(report.failures),
         gaps=gaps_of(report),
         journey_advice=journey_advice(report),
+        writes=write_rows(report),
         better=grouped(report.better),
         accepted=grouped(report.accepted),
         beyond=grouped(report.unchecked_results),

@@ -5,13 +5,14 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from sim.checks import operations as ledger_ops
 from sim.history import Observation, Outcome, only
 from sim.manifests.discover.inventory import Inventory
 from sim.result import Result
 from sim.verdict import Status
+from sim.verify.checks.survives.attempts import last_attempts
 from sim.verify.checks.survives.drill_runs import DrillRun, acknowledged_writes, by_workload, drills_in
 from sim.verify.checks.survives.requests import requests_after_good_baseline
 from sim.verify.checks.survives.turns import Turn, all_needs, services_by_workload, turns_in
@@ -21,51 +22,18 @@ from sim.verify.events.event import copy_of
 from sim.verify.events.pods import PodTransition
 from sim.verify.events.servers import LedgerRead
 from sim.verify.events.upgrade import DataRead, UpgradeBegan, Upgraded
-
-WRITES, REQUESTS, CHECKS = "write", "request", "check"
-
-
-@dataclass(frozen=True, slots=True)
-class Writes:
-    """``lost_s``: when each lost one was acknowledged. ``is_finding``: no setting of the server excuses that."""
-
-    acknowledged: int
-    lost_s: tuple[float, ...]
-    is_finding: bool
-
-
-@dataclass(frozen=True, slots=True)
-class Strip:
-    """One workload in one turn. ``without``: what the fault hit instead of it.
-
-    ``done``: the operations of the kind ``asked``. ``writes``: None unless a check has counted the lost ones.
-    """
-
-    subject: str
-    fault_s: tuple[float, float]
-    end_s: float
-    asked: str
-    done: tuple[tuple[float, Outcome], ...]
-    writes: Writes | None = None
-    restarts_s: tuple[float, ...] = ()
-    new_pods_s: tuple[float, ...] = ()
-    without: tuple[str, ...] = ()
-    downtime_s: float = 0.0
-    is_back: bool = True
-
-    @property
-    def failed(self) -> int:
-        """A write without an answer counts; a request that was turned away with 401 or 429 does not."""
-        bad = {Outcome.FAILED} if self.asked == REQUESTS else {Outcome.FAILED, Outcome.INDETERMINATE}
-        return sum(outcome in bad for _, outcome in self.done)
-
-    @property
-    def recovered_s(self) -> float | None:
-        """The first good answer after the last that failed."""
-        if not self.failed or not self.is_back:
-            return None
-        last_s = max(t_s for t_s, outcome in self.done if outcome is not Outcome.OK)
-        return min((t_s for t_s, _ in self.done if t_s > last_s), default=None)
+from sim.verify.report.pictures.journey_strips import journey_strips
+from sim.verify.report.pictures.strip import (
+    ACCEPTED,
+    ALLOWED,
+    CHECKS,
+    JOURNEY,
+    REQUESTS,
+    WRITES,
+    Strip,
+    Writes,
+    times_and_outcomes,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,9 +45,10 @@ class Timeline:
 
 
 def timelines_in(
-    observations: Sequence[Observation], inventory: Inventory, results: Sequence[Result]
+    history: Sequence[Observation], inventory: Inventory, results: Sequence[Result]
 ) -> tuple[Timeline, ...]:
-    """The timeline of each drill that took effect on something, in their order."""
+    """The timeline of each drill that took effect on something, in their order. A workload has its last attempt."""
+    observations = last_attempts(history)
     loss_counts = [result for result in results if "lost" in result.numbers]
     parts: dict[str, list[Observation]] = defaultdict(list)
     for observation in observations:
@@ -90,15 +59,27 @@ def timelines_in(
         by_drill[turn.drill] += _TurnStrips(turn, parts[turn.drill], needs, loss_counts).strips()
     for drill in (ops.UPGRADE, ops.ROLLBACK):
         by_drill[drill] += _strips_of_upgrade(parts[drill], inventory, loss_counts)
+    for drill, strip in journey_strips(history, inventory, results):
+        by_drill[drill].append(strip)
     return tuple(
         Timeline(drill, tuple(sorted(strips, key=_worst_first))) for drill, strips in by_drill.items() if strips
     )
 
 
-def _worst_first(strip: Strip) -> tuple[int, bool, bool, int, float, str]:
-    lost = len(strip.writes.lost_s) if strip.writes and strip.writes.is_finding else 0
+def _worst_first(strip: Strip) -> tuple[bool, bool, int, bool, bool, int, float, str]:
+    """The customers' writes lead, among the strips with harm and among those without."""
+    harmed = strip.writes.harmed if strip.writes and not strip.writes.excuse else 0
     has_failed_requests = strip.asked == REQUESTS and strip.failed > 0
-    return -lost, strip.is_back, not has_failed_requests, -strip.failed, -strip.downtime_s, strip.subject
+    return (
+        not harmed,
+        strip.asked != JOURNEY,
+        -harmed,
+        strip.is_back,
+        not has_failed_requests,
+        -strip.failed,
+        -strip.downtime_s,
+        strip.subject,
+    )
 
 
 class _TurnStrips:
@@ -133,7 +114,7 @@ class _TurnStrips:
             strip = self._strip(subject)
             has_suffered = strip.failed or strip.restarts_s or not strip.is_back
             if subject in self._drills or self._hit_dependencies(subject) or has_suffered:
-                yield _with_time_origin(self._turn.end.began_s, strip)
+                yield strip.counted_from(self._turn.end.began_s)
 
     def _hit_dependencies(self, subject: str) -> list[str]:
         outages = (outage for outage in self._turn.outages() if outage.target in self._drills)
@@ -151,7 +132,6 @@ class _TurnStrips:
         return Strip(
             subject=subject,
             fault_s=fault_s,
-            end_s=turn.end.t_s,
             asked=asked,
             done=done,
             writes=_writes(subject, history, self._loss_counts),
@@ -201,13 +181,12 @@ def _strips_of_upgrade(
         strip = Strip(
             subject=subject,
             fault_s=(began.t_s, rollout.t_s),
-            end_s=max([rollout.t_s, *times_s]),
             asked=asked,
             done=done,
             writes=_writes(subject, histories[subject], loss_counts),
             is_back=rollout.outcome is not Outcome.FAILED,
         )
-        yield _with_time_origin(min([began.t_s, *times_s]), strip)
+        yield strip.counted_from(min([began.t_s, *times_s]))
 
 
 def _requests_on_counted_paths(requests: Sequence[ServiceRequest], fault_s: float) -> list[ServiceRequest]:
@@ -221,14 +200,10 @@ def _operations(
 ) -> tuple[str, tuple[tuple[float, Outcome], ...]]:
     """What a strip shows, and the time and outcome of each: test writes, or else requests, or else samples."""
     if writes := only(history, ledger_ops.WRITE):
-        return WRITES, _times_and_outcomes(writes)
+        return WRITES, times_and_outcomes(writes)
     if requests:
-        return REQUESTS, _times_and_outcomes(requests)
-    return CHECKS, _times_and_outcomes(only(history, ops.SAMPLE))
-
-
-def _times_and_outcomes(operations: Iterable[Observation | ServiceRequest]) -> tuple[tuple[float, Outcome], ...]:
-    return tuple(sorted((operation.t_s, operation.outcome) for operation in operations))
+        return REQUESTS, times_and_outcomes(requests)
+    return CHECKS, times_and_outcomes(only(history, ops.SAMPLE))
 
 
 def _writes(subject: str, history: Sequence[Observation], loss_counts: Iterable[Result]) -> Writes | None:
@@ -238,15 +213,16 @@ def _writes(subject: str, history: Sequence[Observation], loss_counts: Iterable[
         return None
     written = acknowledged_writes(history)
     lost_s = tuple(t_s for entry, t_s in written.items() if entry not in kept)
-    statuses = {
-        result.status
+    same = [
+        result
         for result in loss_counts
         if result.subject == subject
         if (result.numbers.get("acknowledged"), result.numbers["lost"]) == (len(written), len(lost_s))
-    }
-    if Status.FAIL in statuses and lost_s:
-        return Writes(len(written), lost_s, is_finding=True)
-    return Writes(len(written), lost_s, is_finding=False) if statuses == {Status.PASS} else None
+    ]
+    if lost_s and (findings := [result for result in same if result.status is Status.FAIL]):
+        return Writes(len(written), lost_s, excuse=ACCEPTED if all(each.accepted for each in findings) else "")
+    statuses = {result.status for result in same}
+    return Writes(len(written), lost_s, excuse=ALLOWED) if statuses == {Status.PASS} else None
 
 
 def _last_read(history: Sequence[Observation]) -> set[str] | None:
@@ -254,21 +230,3 @@ def _last_read(history: Sequence[Observation]) -> set[str] | None:
     reads = [{*read.whole, *read.broken} for read in LedgerRead.all_in(history) if read.is_ok]
     reads += [set(read.data.whole) for read in DataRead.all_in(history) if read.data]
     return reads[-1] if reads else None
-
-
-def _with_time_origin(origin_s: float, strip: Strip) -> Strip:
-    """The strip with its times counted from ``origin_s``."""
-
-    def shifted(t_s: float) -> float:
-        return max(0.0, t_s - origin_s)
-
-    from_s, to_s = strip.fault_s
-    return replace(
-        strip,
-        fault_s=(shifted(from_s), shifted(to_s)),
-        end_s=shifted(strip.end_s),
-        done=tuple((shifted(t_s), outcome) for t_s, outcome in strip.done),
-        writes=replace(strip.writes, lost_s=tuple(map(shifted, strip.writes.lost_s))) if strip.writes else None,
-        restarts_s=tuple(map(shifted, strip.restarts_s)),
-        new_pods_s=tuple(map(shifted, strip.new_pods_s)),
-    )

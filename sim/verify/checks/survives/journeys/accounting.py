@@ -24,7 +24,7 @@ class TurnBalance:
 
     count: JourneyCounted
     writes: Sequence[JourneyWrite]
-    examined: int = 0
+    examined_ids: frozenset[str] = frozenset()
     lost: tuple[str, ...] = ()
     vanished: tuple[str, ...] = ()
     lost_from: tuple[DataPlace, ...] = ()
@@ -42,13 +42,21 @@ class TurnBalance:
     """The later drill whose count has first missed them."""
 
     @property
+    def examined(self) -> int:
+        return len(self.examined_ids)
+
+    @property
+    def went_wrong(self) -> bool:
+        return bool(self.lost or self.stuck or self.delayed or self.repeated)
+
+    @property
     def acknowledged(self) -> int:
         return sum(write.is_ok for write in self.writes)
 
     def with_vanished_of(self, later: TurnBalance) -> TurnBalance:
         return replace(
             self,
-            examined=max(self.examined, len(self.lost) + len(later.vanished)),
+            examined_ids=self.examined_ids.union(later.vanished),
             lost=(*self.lost, *later.vanished),
             vanished=(*self.vanished, *later.vanished),
             lost_from=tuple(dict.fromkeys((*self.lost_from, *later.lost_from))),
@@ -159,7 +167,7 @@ class _Books:
         return TurnBalance(
             count=count,
             writes=writes,
-            examined=len(examined - self.lost | lost),
+            examined_ids=frozenset(examined - self.lost | lost),
             lost=tuple(sorted(lost)),
             vanished=tuple(sorted(vanished)),
             lost_from=tuple(store for store, ledger in ledgers.items() if store and lost.intersection(ledger.lost)),

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from http import HTTPStatus
+from typing import NamedTuple
 
 from sim.checks.ledger import named
 from sim.facts import Facts
@@ -142,16 +143,16 @@ class _Judge:
         self, rule: Rule, turns: Sequence[CountedTurn], failure_in: Callable[[CountedTurn], Result | None], holds: str
     ) -> Iterator[Result]:
         """The failures by workload, and a PASS for each other workload that was hit in a turn without one."""
-        failures: dict[str, list[Result]] = defaultdict(list)
+        failures: dict[str, list[_FailedTurn]] = defaultdict(list)
         good_turns: dict[str, list[CountedTurn]] = defaultdict(list)
         for turn in turns:
             if failure := failure_in(turn):
-                failures[failure.subject].append(failure)
+                failures[failure.subject].append(_FailedTurn(failure, turn))
             elif turn.balance.acknowledged and turn.balance.examined:
                 for workload in sorted(set(turn.suspects.hit).intersection(self.journey.path)):
                     if not turn.idleness_of(workload):
                         good_turns[workload].append(turn)
-        yield from map(_merged, failures.values())
+        yield from (_merged(failed, self._amount_of(rule)) for failed in failures.values())
         for workload, shown_in in good_turns.items():
             if workload not in failures:
                 yield self._passed(rule, workload, shown_in, holds)
@@ -204,10 +205,9 @@ class _Judge:
             what = f"were stored only in part, and not in {listed(map(str, balance.lost_from))},"
             fix += " If no customer would miss that part, give the journey a read."
         failure = self._failed(self.rules.lost, blame.workload, turn, balance.lost, what, *evidence)
-        numbers = {"acknowledged": balance.examined, "lost": len(balance.lost)}
         origin = Origin.MANIFESTS if blame.problem else Origin.IMAGES
         facts = replace(failure.facts, problem=blame.problem)
-        return replace(failure, fix=fix, numbers=numbers, origin=origin, facts=facts)
+        return replace(failure, fix=fix, origin=origin, facts=facts)
 
     def _repeat(self, turn: CountedTurn) -> Result | None:
         repeated = turn.balance.repeated
@@ -229,6 +229,8 @@ class _Judge:
         workload = workers[0] if len(workers) == 1 else turn.suspects.busiest_program()
         if balance.stuck:
             what = "were left stuck" if count.unfinished else "did not arrive"
+            if balance.delayed:
+                evidence.append(f"{len(balance.delayed)} more were left waiting")
             return self._failed(self.rules.stuck, workload, turn, balance.stuck, what, *evidence)
         places = (found.queue for found in count.unfinished if found.queue.location.role is not LocationRole.QUEUED)
         what = f"were left waiting in {listed(map(str, places))}"
@@ -250,12 +252,19 @@ class _Judge:
         if on_path and workload in hit:
             lines.append(f"at the same time as {self.subjects.names(on_path)}")
         details = self._details(workload, (turn.drill,))
+        details["numbers"] = {"acknowledged": turn.balance.examined, self._amount_of(rule): len(ids)}
         if workload not in hit and workload != self.journey.target:
             details["facts"] = replace(details["facts"], faulted=tuple(on_path or hit))
         if self.rules is not IN_DRILLS and not turn.balance.vanished and count.is_flowing:
             restarted = tuple(each for each in hit if each in self.journey.path)
             details["facts"] = replace(details["facts"], restarted=restarted)
         return rule.failed(workload, message, *lines, **details | {"origin": Origin.IMAGES})
+
+    def _amount_of(self, rule: Rule) -> str:
+        """Which of a result's numbers counts the writes that break that rule."""
+        if rule is self.rules.lost:
+            return "lost"
+        return "stuck" if rule is self.rules.stuck else "repeated"
 
     def _details(self, workload: str, drills: tuple[str, ...]) -> Details:
         return {"aspect": self._name, "place": self.subjects.place(workload), "facts": Facts(drills=drills)}
@@ -328,9 +337,23 @@ class _Judge:
         return NOT_TESTED.unknown(subject, f"The {self._name} {what}", *evidence, **details)
 
 
-def _merged(failures: Sequence[Result]) -> Result:
-    """The worst of one workload's failures, with the others as evidence."""
-    worst, *others = sorted(failures, key=lambda failure: failure.severity.rank)
+class _FailedTurn(NamedTuple):
+    result: Result
+    turn: CountedTurn
+
+
+def _merged(failed: Sequence[_FailedTurn], amount: str) -> Result:
+    """The worst of one workload's failures, with the others as evidence, and their sum."""
+    worst, *others = sorted((each.result for each in failed), key=lambda failure: failure.severity.rank)
+    if not others:
+        return worst
+    total = sum(each.result.numbers[amount] for each in failed)
+    examined = frozenset[str]().union(*(each.turn.balance.examined_ids for each in failed))
     drills = tuple(dict.fromkeys(drill for failure in (worst, *others) for drill in failure.facts.drills))
-    evidence = (*worst.evidence, *(f"also: {failure.message}" for failure in others))
-    return replace(worst, evidence=evidence, facts=replace(worst.facts, drills=drills))
+    return replace(
+        worst,
+        message=f"{worst.message} In all, {total:.0f} of {len(examined)} in {len(failed)} faults.",
+        evidence=(*worst.evidence, *(f"also: {failure.message}" for failure in others)),
+        numbers={"acknowledged": len(examined), amount: total},
+        facts=replace(worst.facts, drills=drills),
+    )

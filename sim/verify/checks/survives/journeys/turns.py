@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from sim.history import Observation
 from sim.verify.checks.subjects import Subjects
+from sim.verify.checks.survives.attempts import drills_of_parts
 from sim.verify.checks.survives.drill_runs import by_workload, drills_in
 from sim.verify.checks.survives.journeys.accounting import TurnBalance, balances_of, hit_before
 from sim.verify.checks.survives.journeys.blame import Suspects
@@ -49,21 +50,33 @@ class CountedTurn:
 def turns_of(
     journey: JourneyTried, judged: Sequence[Observation], all_attempts: Sequence[Observation], subjects: Subjects
 ) -> list[CountedTurn]:
-    """The turns of the attempts that are ``judged``.
+    """The turns of the attempts that are ``judged``, and those of the others in which writes went wrong.
 
     The books are kept over ``all_attempts``: what one has lost stays missing, and is not lost again by the next turn.
     """
     counts = {
         (count.track, count.t_s): count for count in JourneyCounted.all_in(judged) if count.target == journey.target
     }
-    return [
-        replace(turn, balance=replace(turn.balance, count=count))
-        for turn in _with_late_losses_moved(list(_all_turns(journey, all_attempts, subjects)))
-        if (count := counts.get((turn.balance.count.track, turn.counted_s)))
-    ]
+    drill_of_part = drills_of_parts(all_attempts)
+    turns = []
+    for turn in all_turns(journey, all_attempts, subjects):
+        own = turn.balance.count
+        count = counts.get((own.track, own.t_s))
+        if count is None and own.part in drill_of_part and turn.balance.went_wrong:
+            count = replace(own, part=drill_of_part[own.part])
+        if count and turn.suspects.hit:
+            turns.append(replace(turn, balance=replace(turn.balance, count=count)))
+    return turns
 
 
-def _all_turns(journey: JourneyTried, observations: Sequence[Observation], subjects: Subjects) -> Iterator[CountedTurn]:
+def all_turns(journey: JourneyTried, observations: Sequence[Observation], subjects: Subjects) -> list[CountedTurn]:
+    """One for each count, also where the fault had no effect."""
+    return _with_late_losses_moved(list(_turns_as_counted(journey, observations, subjects)))
+
+
+def _turns_as_counted(
+    journey: JourneyTried, observations: Sequence[Observation], subjects: Subjects
+) -> Iterator[CountedTurn]:
     histories, ends = by_workload(observations), TurnEnd.all_in(observations)
     history = histories[journey.target]
     balances = balances_of(
@@ -72,11 +85,11 @@ def _all_turns(journey: JourneyTried, observations: Sequence[Observation], subje
     has_losses = any(balance.lost for balance in balances)
     aimed_at = [aimed for aimed in WriteAimedAt.all_in(history) if aimed.is_ok]
     for balance in balances:
-        if hit := hit_before(balance.count, ends):
-            lossy = _servers_that_lost_writes(hit, balance.count.part, histories, subjects) if has_losses else []
-            ids = {write.id for write in balance.writes}
-            own = [aimed for aimed in aimed_at if aimed.id in ids]
-            yield CountedTurn(balance, Suspects(journey, hit, lossy, subjects), own)
+        hit = hit_before(balance.count, ends)
+        lossy = _servers_that_lost_writes(hit, balance.count.part, histories, subjects) if has_losses else []
+        ids = {write.id for write in balance.writes}
+        own = [aimed for aimed in aimed_at if aimed.id in ids]
+        yield CountedTurn(balance, Suspects(journey, hit, lossy, subjects), own)
 
 
 def _servers_that_lost_writes(

@@ -66,7 +66,7 @@ _CASES = {
 def test_a_write_has_survived_if_it_was_acknowledged_met_a_fault_and_was_found(case):
     history, expected, survived_of_counted = _CASES[case]
     assert verdicts(judge_journeys([_TRIED, *history], INVENTORY), IN_DRILLS.lost.name) == expected
-    (writes,) = writes_by_entry([_TRIED, *history])[WEB]
+    (writes,) = writes_by_entry([_TRIED, *history], INVENTORY)[WEB]
     assert (writes.survived, writes.counted) == survived_of_counted
 
 

@@ -131,7 +131,7 @@ def test_a_timeline_has_the_fault_failures_restarts_lost_writes_and_the_recovery
 
 @pytest.mark.parametrize(
     ("loses", "read", "said"),
-    [(True, True, ["5 of 13 writes lost"]), (False, True, ["none of 13 writes lost"]), (True, False, [])],
+    [(True, True, ["5 of 13 test writes lost"]), (False, True, ["none of 13 test writes lost"]), (True, False, [])],
 )
 def test_lost_writes_are_counted_only_where_the_data_was_read(loses: bool, read: bool, said: list[str]) -> None:
     words = strips(SHOP.report(*SHOP.deletion(loses=loses, read=read)))["pod deleted", "db0"]
