@@ -43,7 +43,8 @@ def _finish_return(stack_id: str) -> None:
         return
     with spinner(f"returning the data of stack {stack_id}, which a killed test run had borrowed"):
         notes = finish_return(stack_id, is_late=True)
-    if notes is None:
+    if notes is None:  # the watchdog may have been a moment earlier; it has that lock alone until the data is back
+        _await_lock(checkpoints.tests_lock(stack_id), stack_id, shared=True)
         return
     for note in (f"A test run was killed. Stack {stack_id} has its data from before the tests again.", *notes):
         say(wrapped(note, "note: ", "  "))
