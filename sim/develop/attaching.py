@@ -5,14 +5,14 @@ from __future__ import annotations
 import json
 import threading
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 
 from sim.clock import SystemClock
 from sim.cluster.cache import Cache
 from sim.cluster.drilled import CORDONED, apply_undo, cordon_of
 from sim.cluster.own_cluster import OwnCluster, mark_unused
-from sim.cluster.probing.relay import relay_in
+from sim.cluster.probing.relay import Relay, relay_in
 from sim.cluster.resources import JOBS, NODES, PODS, name_of
 from sim.cluster.running import RunningCluster
 from sim.develop.saved import SavedDeployment
@@ -52,14 +52,20 @@ def describe_to(platform: Deployed, saved: SavedDeployment, stack_id: str) -> No
 @contextmanager
 def attached(running: RunningCluster, saved: SavedDeployment) -> Iterator[Deployed]:
     """Its history is kept nowhere."""
+    with looked_at(running, saved) as platform, relay_in(platform.cluster) as platform.relay:
+        yield platform
+
+
+@contextmanager
+def looked_at(running: RunningCluster, saved: SavedDeployment) -> Iterator[Deployed]:
+    """Creates nothing in the cluster, so its relay reaches no pod."""
     cluster, stopping, clock = OwnCluster(connect(), running, _ignore, stays=True), threading.Event(), SystemClock()
-    with ExitStack() as undo:
-        undo.callback(stopping.set)
+    try:
         view = WorkloadView(Cache(running.api, stopping))
         view.wait_until_synced()
         platform = Deployed(
             cluster=cluster,
-            relay=undo.enter_context(relay_in(cluster)),
+            relay=Relay(cluster),
             view=view,
             recorder=Recorder(History(), clock, clock.now_s()),
             inventory=discover({}),
@@ -69,6 +75,8 @@ def attached(running: RunningCluster, saved: SavedDeployment) -> Iterator[Deploy
         )
         describe_to(platform, saved, running.cluster.id)
         yield platform
+    finally:
+        stopping.set()
 
 
 def _ignore(_text: str) -> None:

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 
 from sim.cluster.inspection.pod_status import is_ready
 from sim.cluster.resources import uid_of
-from sim.develop.attaching import attached, require_recovery
+from sim.develop.attaching import attached, looked_at, require_recovery
 from sim.develop.stack import ManifestStack
 from sim.errors import BadInput
 from sim.faults import netfilter
@@ -53,6 +53,29 @@ def fault_kinds(stack: ManifestStack) -> Mapping[str, FaultKind]:
     }
 
 
+def targets_of_own_faults(stack: ManifestStack) -> dict[str, list[str]]:
+    """The workloads that each drill's fault applies to, or for ``delete`` the pods. It only reads."""
+    stack.follow_pods()
+    targets: dict[str, list[str]] = {name: [] for name in _DOCUMENTED_ONLY}
+    with looked_at(stack.running, stack.deployment) as platform:
+        workloads = [workload for workload in platform.workloads if not workload.runs_to_completion]
+        survey = survey_for_drills(platform, None, (), ())
+        # Which of the applications keeps a connection open shows only in its pods.
+        survey = replace(survey, lasting_peers={program: () for program, needed in survey.needs.items() if needed})
+        for name in DRILL_FAULTS:
+            drill = _drill_called(name)
+            targets[name] = [stack.workloads.names[each.id] for each in workloads if drill.suits(survey, each)]
+    targets["delete"] = [server.name for server in stack.plan.servers if server.app in targets["delete"]]
+    return targets
+
+
+def _drill_called(name: str) -> Drill:
+    (drill,) = chosen_drills([name])
+    if name in {"outage", "rollout"}:  # a verification skips those from which it would learn nothing
+        return replace(drill, suits=lambda _survey, _workload: True, select_targets=all_pods)
+    return drill
+
+
 def _budgets(stack: ManifestStack) -> dict[str, DisruptionBudget]:
     budgets = {}
     pods = stack.engine.pods.all()
@@ -78,7 +101,7 @@ class DrillFault:
         return ",".join(self.pods)
 
     def inject(self, context: ScenarioContext) -> ActiveFaultHandle:
-        (drill,) = chosen_drills([self.name])
+        drill = _drill_called(self.name)
         with ExitStack() as opening:
             platform = opening.enter_context(attached(self.stack.running, self.stack.deployment))
             attempt = self._plan_attempt(drill, platform)
@@ -117,8 +140,6 @@ class DrillFault:
         survey = survey_for_drills(platform, None, running, ())
         if drill.facts.cuts_connections:
             survey = with_connections(survey, platform)
-        if self.name in {"outage", "rollout"}:  # a verification skips those from which it would learn nothing
-            drill = replace(drill, suits=lambda _survey, _workload: True, select_targets=all_pods)
         (planned,) = plan_drills([drill], survey, running)
         if unsuited := named - {target.workload.id for target in planned.targets}:
             raise BadInput(
@@ -126,7 +147,10 @@ class DrillFault:
                 evidence="; ".join(reason.why for _, reason in planned.skipped),
                 next_step="sim status; sim docs drill-method says which workloads each applies to",
             )
-        return Attempt(platform, platform.recorder.of(drill.name), planned.targets, check=lambda: None)
+        live = self.stack.engine.pods.all()
+        only_pods = {uid_of(live[pod]) for pod in self.pods if pod in live} if self.name == "delete" else None
+        recorder = platform.recorder.of(drill.name)
+        return Attempt(platform, recorder, planned.targets, check=lambda: None, only_pods=only_pods)
 
     def _pods_of(self, attempt: Attempt) -> list[str]:
         return [pod for workload in attempt.workloads for pod in self.stack.workloads.pod_names(workload)]

@@ -25,7 +25,7 @@ from sim.verify.cluster.deployed import Deployed
 from sim.verify.left_out import LeftOut
 from sim.verify.sources import Sources
 
-_FILE = "deployment.json"
+DEPLOYMENT_FILE = "deployment.json"
 _Objects = Sequence[tuple[ObjectId, dict[str, Any]]]
 
 
@@ -117,12 +117,12 @@ def _users_part(saved: SavedDeployment) -> tuple[object, ...]:
 
 
 def save_deployment(stack_id: str, saved: SavedDeployment) -> None:
-    replace_file(state.folder(stack_id) / _FILE, _SAVED.dump_json(saved), 0o600)
+    replace_file(state.folder(stack_id) / DEPLOYMENT_FILE, _SAVED.dump_json(saved), 0o600)
 
 
 def load_deployment(stack_id: str) -> SavedDeployment:
     """Raises RigError."""
-    file = state.folder(stack_id) / _FILE
+    file = state.folder(stack_id) / DEPLOYMENT_FILE
     try:
         saved = _SAVED.validate_json(file.read_bytes()) if file.exists() else _from_applied_objects(stack_id)
     except (OSError, ValueError) as error:  # its text may quote a Secret

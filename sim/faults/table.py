@@ -68,6 +68,8 @@ class FaultKind:
     takes_peers: bool = False
     of_zone: bool = False
     stays: bool = True
+    needs_duration: bool = False
+    """It does not stay, and would not end by itself either."""
 
 
 def _each(make: Callable[[str, Callable[[], bool]], Fault]) -> Callable[[FaultRequest, Plan, Topology, Ready], Fault]:
@@ -120,7 +122,7 @@ FAULTS: Mapping[str, FaultKind] = {
     "hang": FaultKind(
         "freeze its processes", lambda ask, _p, _t, _r: _together(ask, [Pause(t, name=ask.fault) for t in ask.targets])
     ),
-    "crash-loop": FaultKind("kill it after every restart", _each(CrashLoop), stays=False),
+    "crash-loop": FaultKind("kill it after every restart", _each(CrashLoop), stays=False, needs_duration=True),
     "zone-loss": FaultKind("kill every pod of a zone", _zone_loss, of_zone=True),
     "drain": FaultKind("evict a zone's pods as far as their PDBs allow", _drain, of_zone=True),
     "rolling-restart": FaultKind(
@@ -168,10 +170,12 @@ def _needs_manifests(ask: FaultRequest, *_: object) -> Fault:
 
 DRILL_FAULTS: Mapping[str, FaultKind] = {
     "outage": FaultKind("refuse and reset its clients' connections", _needs_manifests),
-    "429": FaultKind("replace a host's canned answers with 429", _needs_manifests, stays=False),
-    "503": FaultKind("replace a host's canned answers with 503", _needs_manifests, stays=False),
+    "429": FaultKind("replace a host's canned answers with 429", _needs_manifests, stays=False, needs_duration=True),
+    "503": FaultKind("replace a host's canned answers with 503", _needs_manifests, stays=False, needs_duration=True),
     "failover": FaultKind("silence its clients' open connections", _needs_manifests),
-    "read-only": FaultKind("make a supplied server's open connections read-only", _needs_manifests, stays=False),
+    "read-only": FaultKind(
+        "make a supplied server's open connections read-only", _needs_manifests, stays=False, needs_duration=True
+    ),
     "cut": FaultKind("reset an application's lasting connections", _needs_manifests, stays=False),
     "silence": FaultKind("silence an application's lasting connections", _needs_manifests),
     "delete": FaultKind("delete one of its pods", _needs_manifests, stays=False),

@@ -5,8 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping, Sequence
 
+from sim.cli.dashboard.view import DashboardView
+from sim.develop.opening import data_at_risk
 from sim.errors import BadInput
-from sim.faults.table import kind_of
+from sim.faults.table import kind_of, servers_hit
 from sim.topology.plan.model import Plan
 from sim.topology.plan.resolver import pods_called
 from sim.topology.plan.zones import ZONES
@@ -37,7 +39,7 @@ def _restart(plan: Plan, sent: Mapping[str, str]) -> Sequence[str]:
 
 def _inject(plan: Plan, sent: Mapping[str, str]) -> Sequence[str]:
     fault = sent.get("fault", "")
-    lasting = () if kind_of(fault).stays else ("--for", _LASTS)
+    lasting = ("--for", _LASTS) if kind_of(fault).needs_duration else ()
     return ("fault", "inject", fault, _target(plan, sent, ZONES), *lasting, *_consent(sent))
 
 
@@ -54,6 +56,15 @@ def _run(_plan: Plan, sent: Mapping[str, str]) -> Sequence[str]:
     if not patterns or not all(map(_PATTERN.fullmatch, patterns)):
         raise BadInput("Expected names of scenarios, such as failover/cache-*.", next_step="sim list")
     return ("run", *patterns, "--report", sent["reports"])
+
+
+def question_before(view: DashboardView, action: str, sent: Mapping[str, str]) -> str:
+    """What the command would ask on a terminal; empty if it risks no data, or the user has agreed."""
+    if action not in {"restart", "inject"} or sent.get("yes") or view.stack.is_documented:
+        return ""
+    pods = sorted(servers_hit([sent["target"]], view.stack.plan, view.topology))
+    risks = data_at_risk(view.stack, sent["fault"] if action == "inject" else action, pods)
+    return "\n".join(["This may lose data:", *risks, "Continue?"]) if risks else ""
 
 
 ACTIONS: Mapping[str, Callable[[Plan, Mapping[str, str]], Sequence[str]]] = {

@@ -6,16 +6,19 @@ under another host name are refused, and actions from a page of another origin, 
 
 from __future__ import annotations
 
+import hashlib
 import secrets
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache
+from http import HTTPStatus
 from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl
 
 from jinja2 import Environment, FileSystemLoader
 from starlette.applications import Starlette
+from starlette.concurrency import run_in_threadpool
 from starlette.exceptions import HTTPException
 from starlette.middleware import Middleware
 from starlette.middleware.base import BaseHTTPMiddleware, RequestResponseEndpoint
@@ -25,9 +28,10 @@ from starlette.responses import HTMLResponse, PlainTextResponse, Response
 from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
-from sim.cli.dashboard.actions import ACTIONS
+from sim.cli.dashboard.actions import ACTIONS, question_before
 from sim.cli.dashboard.commands import Commands
-from sim.cli.dashboard.parts import PARTS, DashboardView, page
+from sim.cli.dashboard.parts import PARTS, page
+from sim.cli.dashboard.view import StackDownError, WatchedStack
 from sim.documented.report.pages import PAGES
 from sim.errors import BadInput, SimError
 from sim.report.page import SHARED_STYLESHEET, SHARED_TEMPLATES
@@ -48,7 +52,7 @@ _REPORT_POLICY = "sandbox allow-scripts allow-popups allow-downloads; frame-ance
 class Dashboard:
     """The routes of the live page. ``path`` is the secret one below which the page lies."""
 
-    view: DashboardView
+    watched: WatchedStack
     commands: Commands
     path: str = field(default_factory=lambda: f"/{secrets.token_urlsafe(_TOKEN_BYTES)}")
 
@@ -59,7 +63,7 @@ class Dashboard:
             Route("/dashboard.js", self._script),
             Route("/parts/{part}", self._part),
             Route("/actions/{action}", self._act, methods=["POST"]),
-            Mount("/reports", StaticFiles(directory=self.view.reports, check_dir=False)),
+            Mount("/reports", StaticFiles(directory=self.watched.last.reports, check_dir=False)),
         ]
         return Starlette(
             routes=[Mount(self.path, routes=routes)],
@@ -83,20 +87,34 @@ class Dashboard:
         return response
 
     def _page(self, _request: Request) -> Response:
-        return _render_page("page", page(self.view))
+        context = page(self.watched.last)
+        return _render_page("page", {**context, "layout": _digest(context)})
 
     def _part(self, request: Request) -> Response:
         name = request.path_params["part"]
         if name not in PARTS:
             raise HTTPException(404)
-        return _render_page(name, PARTS[name](self.view, self.commands, request.query_params))
+        view = self.watched.current()
+        response = _render_page(name, PARTS[name](view, self.commands, request.query_params))
+        if name == "broken":  # the page loads itself anew when the stack has other servers
+            response.headers["sim-layout"] = _digest(page(view))
+        return response
 
     async def _act(self, request: Request) -> Response:
         name = request.path_params["action"]
         if name not in ACTIONS:
             raise HTTPException(404)
         sent = dict(parse_qsl((await request.body()).decode("utf-8", "replace")))
-        self.commands.start(*ACTIONS[name](self.view.stack.plan, {**sent, "reports": str(self.view.reports)}))
+        return await run_in_threadpool(self._start_command, name, sent)
+
+    def _start_command(self, action: str, sent: Mapping[str, str]) -> Response:
+        view = self.watched.current()
+        words = ACTIONS[action](view.stack.plan, {**sent, "reports": str(view.reports)})
+        if question := question_before(view, action, sent):
+            return PlainTextResponse(GATE.redact(question), HTTPStatus.CONFLICT)
+        if action == "heal":
+            self.commands.end_injection()
+        self.commands.start(*words)
         return Response(status_code=204)
 
     def _style(self, _request: Request) -> Response:
@@ -119,8 +137,14 @@ def _render_page(name: str, context: Mapping[str, Any]) -> Response:
     return HTMLResponse(GATE.safeguard(_templates().get_template(f"{name}.html.j2").render(context)))
 
 
+def _digest(context: Mapping[str, Any]) -> str:
+    return hashlib.sha256(repr(context).encode()).hexdigest()
+
+
 def _problem(_request: Request, error: Exception) -> Response:
     """The error's message as the response body."""
+    if isinstance(error, StackDownError):
+        return PlainTextResponse(str(error), HTTPStatus.GONE)
     return PlainTextResponse(GATE.redact(str(error)), 400 if isinstance(error, BadInput) else 503)
 
 

@@ -8,12 +8,14 @@ import signal
 import subprocess
 import sys
 import tempfile
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import IO
 
 from sim.errors import BadInput
 
 _MOST_BYTES = 100_000
+_HEALING_TIMEOUT_S = 180.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,6 +32,7 @@ class _Started:
     line: str
     process: subprocess.Popen[bytes]
     output: IO[bytes]
+    is_injection: bool
 
 
 class Commands:
@@ -52,12 +55,25 @@ class Commands:
             stderr=subprocess.STDOUT,
             start_new_session=True,
         )
-        self._last = _Started(shlex.join(("sim", *arguments)), process, output)
+        self._last = _Started(
+            shlex.join(("sim", *arguments)), process, output, is_injection=words[:2] == ("fault", "inject")
+        )
 
     @property
     def running(self) -> str:
         """The command that runs now; empty when there is none."""
         return self._last.line if self._last is not None and self._last.process.poll() is None else ""
+
+    @property
+    def is_injecting(self) -> bool:
+        return bool(self.running and self._last and self._last.is_injection)
+
+    def end_injection(self) -> None:
+        """A fault that lasts as long as its command is healed by interrupting that."""
+        if self._last and self.is_injecting:
+            self._last.process.send_signal(signal.SIGINT)
+            with suppress(subprocess.TimeoutExpired):  # the next command is then refused
+                self._last.process.wait(_HEALING_TIMEOUT_S)
 
     def latest(self) -> DashboardCommand | None:
         if self._last is None:

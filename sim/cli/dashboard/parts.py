@@ -4,45 +4,31 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 from sim.cli.dashboard.boards import drawn, values
 from sim.cli.dashboard.commands import Commands
+from sim.cli.dashboard.fault_choices import fault_choices
 from sim.cli.dashboard.logs import log_view, trace_store
 from sim.cli.dashboard.problems import broken_servers, queues_of, worst_first
 from sim.cli.dashboard.runs import last_runs
-from sim.cli.dashboard.servers import ServerWatch, restarts
-from sim.develop.opening import predicted_risks_of
+from sim.cli.dashboard.servers import restarts
+from sim.cli.dashboard.view import DashboardView
 from sim.documented.boards.grafana import board_documents
 from sim.documented.report.failed_requests import traced_view
 from sim.documented.servers.kinds import KINDS
 from sim.documented.servers.prometheus.alerts import alert_sources, any_prometheus
 from sim.documented.servers.rabbitmq.client import RabbitCluster
-from sim.faults.table import ALL_FAULTS, FAULTS
 from sim.policies.matrix import matrix_text
 from sim.policies.table import expected_table
 from sim.report.labels import FIDELITY_MARKS, FIDELITY_WORDS
 from sim.servers.protocols.log_protocol import LEVELS
-from sim.stacks.live_stack import LiveStack
-from sim.stacks.saved import exercise
+from sim.stacks.saved import exercise, state
 from sim.stacks.server_rows import ServerRow
-from sim.topology.model import Topology
 from sim.topology.plan.cluster import cluster_of
-from sim.topology.plan.zones import ZONES
 
 _REQUESTS = 5
 _PERIODS = {5: "5 minutes", 15: "15 minutes", 60: "an hour", 360: "6 hours"}
-
-
-@dataclass(frozen=True, slots=True)
-class DashboardView:
-    """What the page shows: a stack, the topology it was started from, and a folder of reports."""
-
-    stack: LiveStack
-    topology: Topology
-    servers: ServerWatch
-    reports: Path
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,8 +52,6 @@ def page(view: DashboardView) -> Mapping[str, Any]:
         "levels": tuple(LEVELS)[1:],
         "is_documented": view.stack.is_documented,
         "logs": [server.name for server in view.stack.plan_with_jobs.servers],
-        "faults": {name: kind.summary for name, kind in (FAULTS if view.stack.is_documented else ALL_FAULTS).items()},
-        "targets": {"Servers": [server.name for server in plan.servers], "Zones": ZONES},
     }
 
 
@@ -99,7 +83,6 @@ def _servers(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str
         "rows": rows,
         "ports": {row.name: _ports(row) for row in rows},
         "restarts": restarts(view.stack),
-        "risks": {row.name: predicted_risks_of(view.stack, "restart", [row.name]) for row in rows},
         "ready": sum(row.state == "ready" for row in rows),
         "marks": FIDELITY_MARKS,
         "words": FIDELITY_WORDS,
@@ -155,13 +138,18 @@ def _alerts(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str]
     return {"active": active, "sources": sources, "summaries": summaries, "known": len(rules)}
 
 
-def _faults(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+def _faults(view: DashboardView, commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
     stack_id = view.stack.id
     return {
         "in_force": exercise.visible_faults(stack_id),
         "has_exercise": exercise.is_under_way(stack_id),
         "pages": exercise.pages(stack_id),
+        "can_heal": commands.is_injecting or not state.owner_alive(stack_id),
     }
+
+
+def _inject(view: DashboardView, _commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
+    return {"faults": fault_choices(view)}
 
 
 def _command(_view: DashboardView, commands: Commands, _chosen: Mapping[str, str]) -> Mapping[str, Any]:
@@ -199,6 +187,7 @@ PARTS: Mapping[str, Callable[[DashboardView, Commands, Mapping[str, str]], Mappi
     "connections": _connections,
     "alerts": _alerts,
     "faults": _faults,
+    "inject": _inject,
     "command": _command,
     "board": _board,
     "choices": _choices,

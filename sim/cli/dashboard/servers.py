@@ -22,18 +22,20 @@ from sim.topology.plan.model import ServerSpec
 
 _AT_ONCE = 4
 _TIMEOUT_S = 1.0
-_AGAIN_S = 15.0
+_AGAIN_S = 6.0
 _SOON_S = 2.0
 """How often servers are probed: those that were ready, and the others."""
+_MAX_AGE_S = 15.0
+"""Of a result that is still shown. A probe may hang, and none runs while no page asks."""
 
 
 @dataclass(slots=True)
 class _Known:
-    """The last result of probing a server, when it is due again, and the probe that is under way."""
+    """The last result of probing a server, when that probe ended, and the probe that is under way."""
 
     row: ServerRow | None = None
-    due_s: float = 0.0
-    probe: Future[ServerRow] | None = None
+    seen_s: float = 0.0
+    probe: Future[tuple[ServerRow, float]] | None = None
 
 
 class ServerWatch:
@@ -51,27 +53,31 @@ class ServerWatch:
     def rows(self) -> tuple[ServerRow, ...]:
         """Every server: what the engine says of it now, and for running ones the result of the last probe.
 
-        A running server that was not probed yet is ``checking``. Raises RigError when the engine does not answer.
+        A running server that was not probed lately is ``checking``. Raises RigError when the engine does not answer.
         """
         states = self._stack.engine.states()
+        servers = self._stack.plan.servers
+        if runs_manifests(self._stack):  # the kubelet does the probing
+            return tuple(self._stack.row(server, states[server.name]) for server in servers)
         with self._lock:
-            return tuple(self._row(server, states[server.name]) for server in self._stack.plan.servers)
+            return tuple(self._row(server, states[server.name]) for server in servers)
 
     def _row(self, server: ServerSpec, state: str) -> ServerRow:
         known = self._known[server.name]
         if state != "running":
-            known.row, known.due_s, known.probe = self._stack.row(server, state), 0.0, None
+            known.row, known.seen_s, known.probe = self._stack.row(server, state), time.monotonic(), None
             return known.row
         if known.probe is not None and known.probe.done():
+            probe, known.probe, known.row = known.probe, None, None
             with suppress(SimError):  # it stopped while it was probed
-                known.row = known.probe.result()
-            ready = known.row is not None and known.row.state == "ready"
-            known.probe, known.due_s = None, time.monotonic() + (_AGAIN_S if ready else _SOON_S)
-        if known.probe is None and time.monotonic() >= known.due_s:
-            known.probe = self._workers.submit(self._stack.row, server, state)
-        if known.row is None:
+                known.row, known.seen_s = probe.result()
+        age_s = time.monotonic() - known.seen_s
+        is_ready = known.row is not None and known.row.state == "ready"
+        if known.probe is None and (known.row is None or age_s >= (_AGAIN_S if is_ready else _SOON_S)):
+            known.probe = self._workers.submit(lambda: (self._stack.row(server, state), time.monotonic()))
+        if known.row is None or (is_ready and age_s > _MAX_AGE_S):
             return self._stack.row(server, "checking")
-        return known.row if known.row.state in {"ready", "starting"} else replace(known.row, state="starting")
+        return known.row if is_ready else replace(known.row, state="starting")
 
 
 def restarts(stack: LiveStack) -> Mapping[str, int]:

@@ -12,11 +12,9 @@ import uvicorn
 
 from sim.cli.dashboard.app import Dashboard
 from sim.cli.dashboard.commands import Commands
-from sim.cli.dashboard.parts import DashboardView
-from sim.cli.dashboard.servers import ServerWatch
+from sim.cli.dashboard.view import WatchedStack
 from sim.errors import BadInput
 from sim.stacks.live_stack import LiveStack
-from sim.topology.load import parse_topology
 
 _LOOPBACK = "127.0.0.1"
 _SHUTDOWN_S = 1
@@ -25,10 +23,9 @@ _SHUTDOWN_S = 1
 @contextmanager
 def dashboard(stack: LiveStack, reports: Path) -> Iterator[Dashboard]:
     """At the end it waits for a command that still runs."""
-    topology = parse_topology(stack.saved.topology, f"the topology of stack {stack.id}")
     commands = Commands(stack.id)
-    with closing(ServerWatch(stack)) as servers:
-        yield Dashboard(DashboardView(stack, topology, servers, reports), commands)
+    with closing(WatchedStack(stack, reports)) as watched:
+        yield Dashboard(watched, commands)
     commands.finish()
 
 

@@ -164,7 +164,7 @@ def inject(
     given = {_key(key): value for key, value in measures.items() if value is not None}
     if one_way:
         given["one_way"] = 1.0
-    if not kind_of(name).stays and lasting_s is None and name in {"crash-loop", "read-only", "429", "503"}:
+    if kind_of(name).needs_duration and lasting_s is None:
         raise BadInput(f"{name} lasts only while this command runs.", next_step="add --for 30s")
     if lasting_s is not None and lasting_s > threading.TIMEOUT_MAX / 2:
         raise BadInput("--for is longer than this machine can wait.", next_step="omit it, and use sim fault heal")

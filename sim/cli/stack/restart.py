@@ -55,8 +55,20 @@ def restart(*, names: tuple[str, ...], stack: str | None, yes: bool) -> None:
                 f" ({ended} in {done.stop_s:.1f} s, started in {done.ready_s:.1f} s)"
             )
             click.echo(fit_to_terminal(line, sys.stdout))
+        _forget_ended_faults(found, {server.name for server in servers})
     if runs_manifests(found) and (old := sorted(found.outdated() & {server.app for server in servers})):
         raise RigError(f"The old version of {', '.join(old)} still serves.", next_step=f"sim logs {old[0]}")
+
+
+def _forget_ended_faults(stack: LiveStack, restarted: set[str]) -> None:
+    """A kill or a stop is over once all its servers run again."""
+    from sim.stacks.saved import active_faults  # noqa: PLC0415 - slow to load
+
+    for fault in active_faults.load(stack.id):
+        stopped = {step.server for step in fault.undo_steps}
+        only_stops = all(step.verb == "start" for step in fault.undo_steps) and stopped & restarted
+        if only_stops and all(stack.engine.state(server).state == "running" for server in stopped):
+            active_faults.clear(stack.id, fault)
 
 
 def _all_nodes_run(stack: LiveStack) -> bool:

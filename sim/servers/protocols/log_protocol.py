@@ -26,6 +26,8 @@ LEVEL_PATTERNS: Final = (
     r"^\d+:[A-Z] \d+ \w+ \d+ [\d:.]+ (?P<level>[-.*#]) ",  # Redis
     r"^(?P<level>[IWEF])\d{4} ",  # SeaweedFS
     r"^\[[^]]+\] \w+\.(?P<level>[A-Z]+): ",  # Laravel
+    # Python's logging, gunicorn, Logback, PostgreSQL: a word in capitals near the beginning.
+    r"^(?:.{0,80}?[ \[])??(?P<level>DEBUG|INFO|WARN|WARNING|ERROR|CRITICAL|FATAL)[ :\]]",
 )
 START_NOTICES: Final = (
     # MySQL: a new identity, its own certificate authority, the documented flag for old clients.

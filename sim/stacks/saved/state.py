@@ -60,6 +60,7 @@ class StackState:
         GATE.learn(self.secrets.values())
 
 
+FILE = "stack.json"
 _OWNER_TIMEOUT_S = 0.5
 # owner_alive() also takes the lock: for a moment, or for seconds on a busy machine. That does not make it an owner.
 _LOCK_TIMEOUT_S = 30.0
@@ -84,7 +85,7 @@ def save(state: StackState) -> None:
     """Write atomically; readable only by the owner."""
     place = folder(state.id)
     place.mkdir(parents=True, exist_ok=True, mode=0o700)
-    replace_file(place / "stack.json", msgspec.json.encode(state), 0o600)
+    replace_file(place / FILE, msgspec.json.encode(state), 0o600)
 
 
 def authority_file(stack_id: str) -> Path:
@@ -120,7 +121,7 @@ def save_authority(state: StackState) -> None:
 
 def load(stack_id: str, root: Path | None = None) -> StackState:
     """Raises BadInput when there is no such stack, RigError when its file cannot be read."""
-    path = folder(stack_id, root) / "stack.json"
+    path = folder(stack_id, root) / FILE
     try:
         return msgspec.json.decode(path.read_bytes(), type=StackState)
     except FileNotFoundError:
@@ -141,7 +142,7 @@ def remembered() -> tuple[str, ...]:
     found: list[tuple[float, str]] = []
     for place in root.iterdir():
         with suppress(FileNotFoundError):  # another process may remove its stack at the same time
-            (place / "stack.json").stat()
+            (place / FILE).stat()
             found.append((place.stat().st_mtime, place.name))
     return tuple(name for _, name in sorted(found))
 

@@ -78,6 +78,8 @@ class Attempt:
     objectives: Mapping[str, Objective] = field(default_factory=dict)
     learned: Learned = field(default_factory=Learned)
     fault_duration_s: float | None = None
+    only_pods: Collection[str] | None = None
+    """The UIDs of those among which a drill of one pod chooses, if the user has named them."""
 
     @property
     def working_routes(self) -> Sequence[ServicePath]:
@@ -217,6 +219,8 @@ def hit_each(attempt: Attempt, hit: Callable[[Workload, Object], Hit]) -> Hits:
     def try_to_hit(workload: Workload) -> Hit:
         began_s = platform.recorder.clock.now_s()
         pods = platform.view.ready_pods(workload)
+        if attempt.only_pods is not None:
+            pods = [pod for pod in pods if uid_of(pod) in attempt.only_pods]
         primaries = primary_pods(platform, workload)
         pods.sort(key=lambda pod: name_of(pod) not in primaries)
         if not pods:

@@ -55,6 +55,15 @@ class Browser:
         strokes = [{"type": stroke, "value": key} for key in keys for stroke in ("keyDown", "keyUp")]
         self.call("actions", actions=[{"type": "key", "id": "keyboard", "actions": strokes}])
 
+    def answer_dialog(self, *, accepts: bool) -> str:
+        """Waits for one, and returns its text."""
+        ends_s = time.monotonic() + _DEADLINE_S
+        while not (shown := requests.get(f"{self.session_url}/alert/text", timeout=_DEADLINE_S)).ok:
+            assert time.monotonic() < ends_s, "no dialog has opened"
+            time.sleep(0.2)
+        self.call("alert/accept" if accepts else "alert/dismiss")
+        return shown.json()["value"]
+
     def script_errors(self) -> list[str]:
         """Exceptions and violations of the content security policy. Failed requests are shown by the page itself."""
         entries = self.call("se/log", type="browser")

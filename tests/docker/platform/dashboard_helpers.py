@@ -16,8 +16,8 @@ from tests.docker.deadlines import DEADLINE_S
 
 
 @contextmanager
-def page(stack: DocumentedStack, *options: str) -> Iterator[str]:
-    command = [sys.executable, "-m", "sim", "dashboard", "--stack", stack.id, *options]
+def page(stack: DocumentedStack | str, *options: str) -> Iterator[str]:
+    command = [sys.executable, "-m", "sim", "dashboard", "--stack", getattr(stack, "id", stack), *options]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
     try:
         assert process.stdout is not None

@@ -19,10 +19,10 @@ import uvicorn
 from sim.cli.dashboard.actions import ACTIONS
 from sim.cli.dashboard.app import Dashboard
 from sim.cli.dashboard.commands import Commands, DashboardCommand
-from sim.cli.dashboard.parts import DashboardView
 from sim.cli.dashboard.runs import last_runs
 from sim.cli.dashboard.servers import ServerWatch
 from sim.cli.dashboard.serving import listen
+from sim.cli.dashboard.view import DashboardView
 from sim.documented.boards.grafana import board_documents
 from sim.documented.boards.time_series import TimeSeries
 from sim.documented.report.charts.board_panel import chart, value_text
@@ -37,6 +37,7 @@ class _RecordingCommands:
     """Replaces ``Commands`` and records what would run."""
 
     started: list[tuple[str, ...]] = field(default_factory=list)
+    is_injecting = False
 
     def start(self, *arguments: str) -> None:
         self.started.append(arguments)
@@ -76,7 +77,8 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[_Site]:
     stack, commands = cast("Any", _SilentStack()), _RecordingCommands()
     reports = tmp_path_factory.mktemp("reports")
     (reports / "page.html").write_text("<script>1</script>")
-    shown = Dashboard(DashboardView(stack, TOPOLOGY, cast("ServerWatch", stack), reports), cast("Commands", commands))
+    view = DashboardView(stack, TOPOLOGY, cast("ServerWatch", stack), reports)
+    shown = Dashboard(cast("Any", SimpleNamespace(last=view, current=lambda: view)), cast("Commands", commands))
     with listen(0) as listener:
         server = uvicorn.Server(uvicorn.Config(shown.app(), log_config=None, log_level="critical", lifespan="off"))
         thread = threading.Thread(target=server.run, kwargs={"sockets": [listener]})
@@ -210,7 +212,7 @@ def test_server_list_does_not_wait_for_readiness_probes() -> None:
             state = "ready"
         return SimpleNamespace(name=server.name, state=state)
 
-    stack = SimpleNamespace(plan=PLAN, engine=SimpleNamespace(states=lambda: states), row=row)
+    stack = SimpleNamespace(plan=PLAN, engine=SimpleNamespace(states=lambda: states), row=row, is_documented=True)
     watch = ServerWatch(cast("Any", stack))
     try:
         seen = {found.name: found.state for found in watch.rows()}

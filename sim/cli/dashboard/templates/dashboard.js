@@ -27,34 +27,71 @@ const show = (part, html) => {
   refocus?.();
 };
 
+const NO_DASHBOARD = "The dashboard does not answer. Start sim dashboard again, and open the address that it prints.";
+const GONE = 410, NEEDS_CONSENT = 409;
+
+// What was not seen just now is not shown: it may no longer be true.
+const withdraw = (part, text) => {
+  part.shown = "";
+  part.replaceChildren(Object.assign(document.createElement("p"), { className: "problem", textContent: text }));
+};
+
+// Without a stack or a dashboard, the page has nothing but this text.
+const absent = document.getElementById("absent");
+const tellAbsence = (text) => {
+  if (absent.textContent !== text) absent.textContent = text;
+  absent.hidden = !text;
+  if (text) log.close();
+};
+
 const refresh = async (part) => {
   const asked = (part.asked = (part.asked ?? 0) + 1);
   part.waiting = true;
-  let text = "The dashboard does not answer. Is sim dashboard still running?", good = false;
+  let text = NO_DASHBOARD, answer = null;
   try {
-    const answer = await fetch(`parts/${part === logLines ? "log" : part.dataset.part}${choices(part)}`);
-    text = await answer.text();
-    good = answer.ok;
+    const begun = await fetch(`parts/${part === logLines ? "log" : part.dataset.part}${choices(part)}`);
+    text = await begun.text();
+    answer = begun;
   } catch { /* `text` has the message */ }
   if (asked !== part.asked) return; // another choice was made meanwhile
   part.waiting = false;
-  part.failed = !good;
-  part.classList.toggle("stale", !good && Boolean(part.shown));
-  part.title = good ? "" : text;
-  if (good) show(part, text);
-  else if (!part.shown) part.innerHTML = "", part.append(Object.assign(document.createElement("p"), { className: "problem", textContent: text }));
+  part.failed = !answer?.ok;
+  part.seenAt = Date.now();
+  if (part.failed) withdraw(part, text);
+  else show(part, text);
+  if (part.dataset.part !== "broken") return;
+  tellAbsence(!answer || answer.status === GONE ? text : "");
+  if (answer?.ok && answer.headers.get("sim-layout") !== document.body.dataset.layout) location.reload();
 };
 
 const part = (name) => document.querySelector(`[data-part="${name}"]`);
 
 // A part without a period is fetched until it has arrived: one lost request must not leave it empty.
-const RETRY_S = 2;
-for (const each of document.querySelectorAll("[data-part]")) {
+const RETRY_S = 2, PATIENCE_S = 10;
+const parts = [...document.querySelectorAll("[data-part]")];
+const periodS = (part) => Number(part.dataset.every);
+const refreshIfDue = (part) => (periodS(part) || part.failed) && !document.hidden && !part.waiting && refresh(part);
+for (const each of parts) {
   refresh(each);
-  const every = Number(each.dataset.every);
-  const due = () => (every || each.failed) && !document.hidden && !each.waiting;
-  setInterval(() => due() && refresh(each), (every || RETRY_S) * 1000);
+  setInterval(refreshIfDue, (periodS(each) || RETRY_S) * 1000, each);
 }
+
+// An answer may hang, and a hidden tab asks for none.
+const withdrawOld = () => {
+  for (const each of parts) {
+    const isOld = Date.now() - each.seenAt > (periodS(each) + PATIENCE_S) * 1000;
+    if (each.shown && isOld) withdraw(each, "Not known: waiting for an answer.");
+  }
+};
+setInterval(withdrawOld, 1000);
+document.addEventListener("visibilitychange", () => (withdrawOld(), parts.forEach(refreshIfDue)));
+
+document.addEventListener("change", ({ target: choice }) => {
+  if (choice.name !== "fault") return;
+  const targets = choice.form.elements.target, chosen = targets.value;
+  const names = choice.selectedOptions[0].dataset.targets.split(" ");
+  targets.replaceChildren(...names.map((name) => new Option(name, name, false, name === chosen)));
+});
 
 document.addEventListener("change", async (event) => {
   if (!event.target.closest('[data-for="board"]')) return;
@@ -71,8 +108,19 @@ document.addEventListener("submit", async (event) => {
   const form = event.target;
   if (form === logChoices) return;
   if (form.dataset.confirm && !confirm(form.dataset.confirm)) return;
-  const answer = await fetch(form.action, { method: "POST", body: new URLSearchParams(new FormData(form)) });
-  if (!answer.ok) alert(await answer.text());
+  const fields = new URLSearchParams(new FormData(form));
+  const send = () => fetch(form.action, { method: "POST", body: fields });
+  try {
+    let answer = await send();
+    if (answer.status === NEEDS_CONSENT) {
+      if (!confirm(await answer.text())) return;
+      fields.set("yes", "on");
+      answer = await send();
+    }
+    if (!answer.ok) alert(await answer.text());
+  } catch {
+    tellAbsence(NO_DASHBOARD);
+  }
   refresh(part("command"));
 });
 
