@@ -79,7 +79,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         run=_run,
         judge=judge_durability(
             DurabilityPromise(
-                "committed transactions",
+                "transactions",
                 control=f"with {FLUSH} off, kill -9 of another database",
                 unfinished=True,
             )

@@ -97,7 +97,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         needs=("mysql",),
         run=_mysql,
         judge=judge_durability(
-            DurabilityPromise("committed transactions", control=f"with {FLUSH}=2, another database lost power too")
+            DurabilityPromise("transactions", control=f"with {FLUSH}=2, another database lost power too")
         ),
         essential=False,
         source=f"MySQL 8.0 manual, {FLUSH}",

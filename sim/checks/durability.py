@@ -38,7 +38,7 @@ EVERYSEC_LOSS_S = redis.EVERYSEC_LOSS_S
 
 @dataclass(frozen=True, slots=True)
 class DurabilityPromise:
-    """What a server promises about ``what`` (``committed transactions``, ``objects``, ``cache entries``).
+    """What a server promises about ``what`` (``transactions``, ``objects``, ``cache entries``).
 
     ``within_s``: acknowledged entries may be lost if written at most this long before the kill; 0 allows no loss.
     ``unfinished``: some writes must have been in progress at the kill, and none of them may be visible. ``control``
@@ -59,7 +59,7 @@ def judge_durability(promise: DurabilityPromise) -> Callable[[Evidence], Verdict
         found = check_durability(promise, evidence.observations, findings)
         return findings.verdict(
             lambda numbers: (
-                f"{numbers['acknowledged']:.0f} of {numbers['attempted']:.0f} {promise.what} acknowledged, "
+                f"{numbers['attempted']:.0f} {promise.what} attempted, {numbers['acknowledged']:.0f} acknowledged, "
                 f"{numbers['lost']:.0f} lost, none incomplete; unavailable for {lasted(numbers.get('rto_ms', 0.0))} by "
                 f"{found[0].name} of {found[0].target}, back {lasted(numbers.get('after_heal_ms', 0.0))} after its "
                 "restart"

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from sim.documented.checks.closing import counts, verdict_of
 from sim.documented.record import ContradictionRow, Record, ScenarioResult
 from sim.documented.report.rates import rates_summary
-from sim.documented.report.summary import in_memory, on_users_cluster
+from sim.documented.report.summary import in_memory, is_corrected, on_users_cluster
 from sim.documented.report.unsettled import open_skips
 from sim.report.labels import duration_text, number_text
 from sim.topology.model import Damage
@@ -34,6 +34,15 @@ class GroupAnswer:
     verdict: Status
     summary: str
     figures: tuple[str, ...]
+    corrected: int = 0
+    """How many of its scenarios ran with a correction of the document."""
+
+
+@dataclass(frozen=True, slots=True)
+class DrilledWrites:
+    result: ScenarioResult
+    acknowledged: float
+    lost: float
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,18 +60,36 @@ def answers(record: Record) -> tuple[GroupAnswer, ...]:
         results = [result for result in record.scenarios if result.group == group]
         if not results:
             continue
-        evaluated = [result for result in results if counts(result, strict=record.strict)]
         passed = sum(result.verdict is Status.PASS for result in results)
         tally = f"{passed} of {len(results)}{' in memory' if in_memory(record) else ' passed'}"
-        summary, figures = describe([result for result in evaluated if result.verdict is not Status.UNKNOWN])
+        summary, figures = describe(_decided(record, results))
         asked = [entry for entry in record.entries if entry.name.startswith(f"{group}/")]
         broken = [one for one in record.broken_promises if any(entry.name in one.scenarios for entry in asked)]
         verdict = verdict_of(results, asked, broken, strict=record.strict)
         if skipped := sum(one.name.startswith(f"{group}/") for one in open_skips(record)):
             figures.append(f"{skipped} not run")
         figures += (f"gives up {one.key}" for one in broken if not one.accepted)
-        found.append(GroupAnswer(group, verdict, f"{tally}. {summary}".rstrip(), tuple(figures)))
+        corrected = sum(bool(result.corrections) for result in results) if is_corrected(record) else 0
+        found.append(GroupAnswer(group, verdict, f"{tally}. {summary}".rstrip(), tuple(figures), corrected))
     return tuple(found)
+
+
+def failover_writes(record: Record) -> list[DrilledWrites]:
+    """What the answer on failover adds up."""
+    return _drilled_writes(_decided(record, [result for result in record.scenarios if result.group == "failover"]))
+
+
+def _decided(record: Record, results: _Results) -> _Results:
+    evaluated = (result for result in results if counts(result, strict=record.strict))
+    return [result for result in evaluated if result.verdict is not Status.UNKNOWN]
+
+
+def _drilled_writes(results: _Results) -> list[DrilledWrites]:
+    return [
+        DrilledWrites(result, result.numbers.get("acknowledged", result.numbers.get("accepted", 0)), lost)
+        for result in results
+        if (lost := result.numbers.get("lost")) is not None
+    ]
 
 
 def answers_everything(record: Record) -> bool:
@@ -107,9 +134,9 @@ def _isolation(results: _Results) -> tuple[str, list[str]]:
 
 def _failover(results: _Results) -> tuple[str, list[str]]:
     """Counts the lost writes, and gives the longest downtime of each server."""
-    ledgers = [result.numbers for result in results if "lost" in result.numbers]
-    lost = sum(ledger["lost"] for ledger in ledgers)
-    written = sum(ledger.get("acknowledged", ledger.get("accepted", 0)) for ledger in ledgers)
+    ledgers = _drilled_writes(results)
+    lost = sum(ledger.lost for ledger in ledgers)
+    written = sum(ledger.acknowledged for ledger in ledgers)
     summary = f"{number_text(lost)} of {number_text(written)} acknowledged writes lost." if written else ""
     longest: dict[str, ScenarioResult] = {}
     for result in sorted((result for result in results if "rto_ms" in result.numbers), key=_downtime_s, reverse=True):

@@ -19,7 +19,7 @@ from sim.checks.statistics.load_steps import Promise
 from sim.documented.checks.judging import collector_paused
 from sim.documented.record import Record
 from sim.documented.report import run_details, unsettled
-from sim.documented.report.answers import answers, changes, rendered_changes
+from sim.documented.report.answers import answers, changes, failover_writes, rendered_changes
 from sim.documented.report.charts import platform_diagram, thumbnails
 from sim.documented.report.charts.chart import Chart
 from sim.documented.report.charts.scenario_charts import charts, with_expected_errors
@@ -97,11 +97,13 @@ def render_html(
     between, failures = resets(seen.pop(ops.RESET)), failure_views(seen.pop(ops.FAILED_REQUESTS))
     bad_title = "What failed" if count(record).failed else "What is UNKNOWN"
     rates = rate_rows(record.scenarios)
+    writes = failover_writes(record) if len(record.scenarios) > _HEADLINES else []
     sections = [
         ("unsettled", "What is not settled", bool(unsettled.accepting_lines(record))),
         ("unshown", bad_title, bool(bad)),
-        ("rates", "Rates", bool(rates)),
         ("changes", "What must change", bool(by_damage)),
+        ("writes", "Writes", bool(writes)),
+        ("rates", "Rates", bool(rates)),
         ("logs", "Logs", bool(logs)),
         *((f"group-{anchor(name)}", name.capitalize(), True) for name in groups),
         ("known", "Known contradictions", bool(known)),
@@ -127,6 +129,8 @@ def render_html(
         is_corrected=is_corrected(record),
         corrections_text=corrections_text,
         rates=rates,
+        writes=writes,
+        anchors={place for place, _, present in sections if present},
         services=service_answers(record) if len(record.scenarios) > _HEADLINES else (),
         answers=answers(record) if len(record.scenarios) > _HEADLINES else (),
         changes=by_damage,

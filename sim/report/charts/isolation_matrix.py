@@ -1,9 +1,8 @@
 """The isolation matrix: who can access what, documented and observed, as an accessible and printable HTML table.
 
 A cell stands for a pair. Its mark shows the worst result between the two, by shape as well as colour. Hovering over or
-focusing a cell shows the questions, answers and packet counts. Pairs that are refused as documented cannot be focused,
-because there are about a thousand; each row's heading has their number. The table needs no script, which the page's
-policy forbids.
+focusing a cell shows the questions, answers and packet counts. The Tab key stops only where a pair is not as
+documented, because about a thousand are. The table needs no script, which the page's policy forbids.
 """
 
 from __future__ import annotations
@@ -162,7 +161,8 @@ def _body(rows: _Axis, columns: _Axis, cells: _Pairs) -> list[Markup]:
 
 def _row(name: str, rows: _Axis, columns: _Axis, cells: _Pairs) -> Markup:
     mine = [q for column in columns.names for q in cells.get((name, column), ())]
-    heading = element("button", _label(rows.label(name)), type="button", aria_label=f"{name}: {summary(mine)}")
+    label = f"{name}: {summary(mine)}"
+    heading = element("button", _label(rows.label(name)), type="button", aria_label=label, tabindex="-1")
     tip = _tip(name, _counted(mine))
     return element(
         "tr",
@@ -182,7 +182,8 @@ def _cell(row: str, column: str, results: Sequence[AccessResult]) -> Markup:
     if state is State.REFUSED:
         return element("td", element("span", mark), tip, class_=class_)
     label = f"{row}, {column}: {worded(state, results[0].basis)}"
-    return element("td", element("button", mark, type="button", aria_label=label), tip, class_=class_)
+    button = element("button", mark, type="button", aria_label=label, tabindex="-1" if state is State.OPEN else "0")
+    return element("td", button, tip, class_=class_)
 
 
 def _tip(title: str, lines: Iterable[str]) -> Markup:

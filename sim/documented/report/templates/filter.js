@@ -15,21 +15,22 @@
     for (const [fold, wasOpen] of folds) fold.open = wasOpen || words.length > 0;
     status.textContent = words.length ? `${shown} of ${rows.length}` : `${rows.length} scenarios`;
   };
-  const open = () => {
-    const row = location.hash && document.getElementById(decodeURIComponent(location.hash.slice(1)));
-    if (!row || !row.matches(".scenario, .failure, .folded")) return;
-    if (row.hidden) { box.value = ""; show(); }
-    const fold = row.closest(".fold") || row.querySelector(".fold");
-    if (fold) fold.open = true;
-    if (row.matches("details")) row.open = true;
-    row.scrollIntoView();
+  // A link's target may be filtered out, inside a closed fold, or a section that has only folds.
+  const open = (hash) => {
+    const target = hash && document.getElementById(decodeURIComponent(hash.slice(1)));
+    if (!target) return;
+    if (target.closest("[hidden]")) { box.value = ""; show(); }
+    for (let fold = target.closest("details"); fold; fold = fold.parentElement.closest("details")) fold.open = true;
+    if (target.matches("section")) target.querySelector(":scope > details")?.setAttribute("open", "");
+    target.scrollIntoView();
   };
   box.addEventListener("input", show);
   box.addEventListener("keydown", (key) => { if (key.key === "Escape") { box.value = ""; show(); } });
-  addEventListener("hashchange", open);
+  addEventListener("hashchange", () => open(location.hash));
+  addEventListener("click", (event) => open(event.target.closest("a[href^='#']")?.hash));
   bar.hidden = rows.length < 2;
   show();
-  open();
+  open(location.hash);
 })();
 (() => {
   const bar = document.getElementById("server-filter");
