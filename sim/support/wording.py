@@ -52,3 +52,14 @@ class Notice(str):
     """A line for :data:`Say` that must stay on the screen. Any other may be overwritten by the next."""
 
     __slots__ = ()
+
+
+class Milestone(str):
+    """A line for :data:`Say` that even the log of a long run gets."""
+
+    __slots__ = ()
+
+
+def labelled(label: str, text: str) -> str:
+    """A notice or a milestone stays one."""
+    return type(text)(f"{label}: {text}")

@@ -18,7 +18,7 @@ from sim.manifests.units.finding import Unit
 from sim.report.printable import one_line, printable
 from sim.result import Step, has_live_step
 from sim.support.waiting_text import without_time_left
-from sim.support.wording import Notice
+from sim.support.wording import Milestone, Notice
 from sim.support.wrapping import wrapped
 from sim.verify.report.causes import causes_of
 from sim.verify.report.formats.causes_text import News
@@ -27,6 +27,7 @@ from sim.verify.report.model import Report
 from sim.verify.report.rows import unit_rows
 
 _LISTED_UNITS = 25
+_LONG_RUNS_SILENCE_S = 30.0
 _WITH_PODS = frozenset({"Deployment", "StatefulSet", "DaemonSet", "Job", "Pod"})
 
 
@@ -45,9 +46,12 @@ def say_units(units: Sequence[Unit], steps: Sequence[Step]) -> None:
 
 
 @contextmanager
-def showing_progress() -> Iterator[Callable[[str], None]]:
-    """Yields the function that shows progress: one line that changes on a terminal, and a line each in a log."""
-    with spinner("reading the manifests") as shown:
+def showing_progress(*, is_long: bool = False) -> Iterator[Callable[[str], None]]:
+    """Yields the function that shows progress: one line that changes on a terminal, and a line each in a log.
+
+    The log of a run that ``is_long`` has only its milestones, and what it is doing after a silence.
+    """
+    with spinner("reading the manifests", _LONG_RUNS_SILENCE_S if is_long else 0.0) as shown:
 
         def progress(text: str) -> None:
             if isinstance(text, Notice):
@@ -55,7 +59,8 @@ def showing_progress() -> Iterator[Callable[[str], None]]:
                 return
             before = shown.text
             shown.show(one_line(text))
-            if not is_animated() and without_time_left(before) != without_time_left(shown.text):
+            is_new = without_time_left(before) != without_time_left(shown.text)
+            if is_new and not is_animated() and (isinstance(text, Milestone) or not is_long):
                 say(shown.text)
 
         yield progress

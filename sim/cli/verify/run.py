@@ -55,7 +55,7 @@ def run_verify(options: VerifyOptions) -> int:
     plan = make_plan(options)
     if options.stack:
         _prepare_stack(options.stack, yes=options.yes)
-    with showing_progress() as progress:
+    with showing_progress(is_long=True) as progress:
         live = _with_chosen_cluster(options, plan, progress)
         if live is None:
             return EXIT_PASS
@@ -117,7 +117,7 @@ def _present(options: VerifyOptions, plan: Plan, finished: _Finished) -> None:
         print_report(finished.report, page, everything=options.everything, command=command)
     if plan.kind_advice:
         say(f"\n{plan.kind_advice}")
-    elif finished.kept_cluster:
+    elif finished.kept_cluster and not options.stack:
         say(f"\n{kept_cluster_text(finished.kept_cluster, plan.inventory, finished.report)}")
     for form, path in options.copies.items():
         file_name, _ = write.WRITERS[form]

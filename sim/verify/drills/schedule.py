@@ -64,6 +64,7 @@ class Schedule:
     learned: Learned = field(default_factory=Learned)
     time_left_s: Callable[[], float] = lambda: math.inf
     _taken: set[ScheduledTurn] = field(default_factory=set)
+    _numbers: dict[ScheduledTurn, int] = field(default_factory=dict)
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
     def add(self, turns: Iterable[ScheduledTurn]) -> None:
@@ -97,6 +98,11 @@ class Schedule:
                 candidates.sort(key=lambda turn: not turn.drill.fills_gaps)
             self._taken.update(candidates[:1])
             return next(iter(candidates), None)
+
+    def number_of(self, turn: ScheduledTurn) -> int:
+        """Counts the turns as they begin, on whichever copy."""
+        with self._lock:
+            return self._numbers.setdefault(turn, len(self._numbers) + 1)
 
     def losses_before(self, turn: ScheduledTurn) -> Losses:
         """Returns those of the plan's earlier turns, so that a turn has the same targets as on a single copy."""

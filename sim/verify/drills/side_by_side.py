@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass, field
 
+from sim.support.wording import Milestone
 from sim.verify.cluster.recorder import Recorder
 from sim.verify.drills.schedule import Schedule
 from sim.verify.events.copies import FIRST_COPY
@@ -52,7 +53,10 @@ class TrackProgress:
     _next_report_s: float = -math.inf
 
     def note_line(self, track: TrackId, stopwatch: Stopwatch, text: str) -> None:
-        self._lines[track] = stopwatch, text
+        if isinstance(text, Milestone):
+            self.say(text)
+        else:
+            self._lines[track] = stopwatch, text
 
     def note_settled(self, recorder: Recorder) -> None:
         """Notes that the recorder's track is between two turns."""

@@ -11,6 +11,7 @@ from sim.errors import SimError
 from sim.manifests.discover.model import Workload
 from sim.support.contention import MOST_ATTEMPTS
 from sim.support.object_id import ObjectId
+from sim.support.wording import Milestone, some
 from sim.verify.checks.contention import shortage_behind
 from sim.verify.checks.unconfirmed import Unconfirmed
 from sim.verify.cluster.recorder import Recorder
@@ -23,6 +24,7 @@ from sim.verify.events.event import track_of
 from sim.verify.observers.attempts import DrillAttempts
 from sim.verify.report.time_spent import RunPhase
 
+_NAMED_TARGETS = 3
 _POLL_S = 0.1
 _BEFORE_NEXT = "before the next drill"
 
@@ -131,6 +133,11 @@ class Track:
             self._repair(error.what)
             self.runner.drill(turn.drill, self.runner.running_targets(targets), part)
 
+    def _announce(self, turn: ScheduledTurn, targets: Sequence[DrillTarget]) -> None:
+        names = some([target.workload.name for target in targets], _NAMED_TARGETS)
+        count = f"{self.schedule.number_of(turn)} of {len(self.schedule.turns)}"
+        self.runner.platform.say(Milestone(f"drill {count}, {turn.drill.name}: {names}"))
+
     def _run_beside_others(self, turn: ScheduledTurn) -> None:
         """Makes one attempt: a second would meet the same contention."""
         running_before = list(self.runner.running)
@@ -138,6 +145,8 @@ class Track:
         try:
             with self.attempts.recorded(turn.drill.name, turn.number, 1) as part:
                 targets = self._wanted_targets(turn)
+                if targets:
+                    self._announce(turn, targets)
                 self._drill_and_settle(turn, targets, part)
         except BaseException:
             self.trust.end_at(began_s)
@@ -209,7 +218,7 @@ class Track:
             if not targets:
                 schedule.skip(turn)
                 continue
-            self.runner.platform.say(f"drill {len(schedule.done) + 1} of {len(schedule.turns)}")
+            self._announce(turn, targets)
             drill = partial(self._drill_alone, turn, targets)
             is_as_before = partial(self._has_targets, turn, len(targets))
             self.attempts.run_until_decided(turn.drill.name, turn.number, drill, is_as_before)

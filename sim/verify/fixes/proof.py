@@ -12,6 +12,7 @@ from pathlib import Path
 from sim.manifests.units.finding import Unit
 from sim.report.redacted_results import redacted_results
 from sim.result import Result, Severity, Step, StepRun
+from sim.support.wording import labelled
 from sim.verdict import Status
 from sim.verify.checks.predicted.confirmation import settled
 from sim.verify.checks.predicted.upgrade import PREFIX
@@ -341,7 +342,7 @@ class Prover:
             topology=original.topology,
             environment=original.environment,
             documented=lambda unit: original.documented(by_name.get(self._tree.as_given(unit.name), original.units[0])),
-            hooks=Hooks(on_progress=lambda text: original.say(f"{label}: {text}")),
+            hooks=Hooks(on_progress=lambda text: original.say(labelled(label, text))),
             state=RunState(),
         )
 

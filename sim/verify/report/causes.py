@@ -62,6 +62,13 @@ class Cause:
         return worst.was_measured and bool(worst.facts.quotes) and self.rule == worst.rule.name
 
     @property
+    def loss(self) -> str:
+        """Counts the writes that its worst consequence has lost; empty if that is no loss."""
+        worst = self.consequences[0]
+        losses = _losses(worst.results)
+        return f"{_total_loss(worst, losses)}." if any(loss["lost"] for loss in losses) else ""
+
+    @property
     def where(self) -> str:
         """The first place to edit, and how many more there are."""
         if not self.places:
@@ -117,9 +124,9 @@ def summary_of(consequence: Alike, *, with_subject: bool = True) -> str:
     """The results of one rule in one sentence: lost writes are added up, and of others the worst is quoted."""
     first = consequence.first
     results = consequence.results
-    losses = [result.numbers for result in results if {"lost", "acknowledged"} <= result.numbers.keys()]
-    if len(losses) > 1:
-        return _total_loss(consequence, losses)
+    if len(losses := _losses(results)) > 1:
+        drills = ", ".join(dict.fromkeys(result.aspect for result in results if result.aspect))
+        return _total_loss(consequence, losses) + (f" ({drills})." if drills else ".")
     summary = first.message
     if with_subject and first.subject:
         summary = f"{short_name(first.subject)}: {summary}"
@@ -128,14 +135,15 @@ def summary_of(consequence: Alike, *, with_subject: bool = True) -> str:
     return summary
 
 
+def _losses(results: Sequence[Result]) -> list[Mapping[str, float]]:
+    return [result.numbers for result in results if {"lost", "acknowledged"} <= result.numbers.keys()]
+
+
 def _total_loss(consequence: Alike, losses: Sequence[Mapping[str, float]]) -> str:
     lost = sum(loss["lost"] for loss in losses)
     acknowledged = sum(loss["acknowledged"] for loss in losses)
     entries = consequence.first.facts.entries or "writes"
-    text = f"{lost:.0f} of {acknowledged:.0f} acknowledged {entries} were lost"
-    if drills := dict.fromkeys(result.aspect for result in consequence.results if result.aspect):
-        text += f" ({', '.join(drills)})"
-    return f"{text}."
+    return f"{lost:.0f} of {acknowledged:.0f} acknowledged {entries} were lost"
 
 
 def advice_of(cause: Cause) -> list[str]:

@@ -9,6 +9,7 @@ from functools import partial
 
 from sim.errors import SimError
 from sim.result import LIVE_STEPS, Origin, Result, Step, StepRun, all_results, unfinished
+from sim.support.wording import Milestone
 from sim.verify.context import Verification
 from sim.verify.report.time_spent import RunPhase
 from sim.verify.steps.accepted import accepted
@@ -126,7 +127,7 @@ def _without_idle_steps(context: Verification) -> Verification:
 
 
 def _run_step(step: Step, context: Verification) -> Iterator[StepRun]:
-    context.say(f"{step.number} {step.question}")
+    context.say(Milestone(f"{step.number} {step.question}"))
     context.state.stopwatch.begin(RunPhase.CHECKING, f"step {step.number}")
     return _timed_run(step, context, STEPS[step])
 

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, cast
 from sim.errors import BadInput
 from sim.report.redacted_results import redacted_results
 from sim.result import Result, Step, StepRun, all_results, has_live_step
+from sim.support.wording import labelled
 from sim.verdict import Status
 from sim.verify.checks.outcome import Changes
 from sim.verify.checks.predicted.confirmation import settled
@@ -187,7 +188,7 @@ class Comparison:
     @property
     def _new_again(self) -> Verification:
         new = self.new
-        hooks = Hooks(on_progress=lambda text: new.say(f"once more: {text}"))
+        hooks = Hooks(on_progress=lambda text: new.say(labelled("once more", text)))
         return replace(new, options=new.options.copy_for_another_side(), hooks=hooks)
 
     def _with_all_steps(self, old: Verification, first_runs: Sequence[StepRun]) -> list[StepRun]:
@@ -256,7 +257,7 @@ def _old_verification(new: Verification, sources: Sources) -> Verification:
         topology=new.topology,
         environment=new.environment,
         documented=lambda unit: new.documented(new.units[0] if unit is units[0] else unit),
-        hooks=Hooks(on_progress=lambda text: new.say(f"old version: {text}")),
+        hooks=Hooks(on_progress=lambda text: new.say(labelled("old version", text))),
         state=RunState(),
     )
 

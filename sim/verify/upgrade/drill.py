@@ -17,6 +17,7 @@ from sim.manifests.discover.successors import Succession
 from sim.result import Step
 from sim.support.object_id import ObjectId
 from sim.support.waiting import poll
+from sim.support.wording import Milestone, labelled
 from sim.verify.cluster.not_ready import NotReadyCause
 from sim.verify.cluster.recorder import outcome_of
 from sim.verify.events import operations as ops
@@ -86,7 +87,7 @@ class TransitionDrill:
             self._count_journeys({workload.id for workload in awaited if workload not in ready})
 
     def _say(self, text: str) -> None:
-        self.transition.after.say(f"{self.transition.recorder.part}: {text}")
+        self.transition.after.say(labelled(self.transition.recorder.part, text))
 
     @contextmanager
     def _watching_symptoms(self, ready: Sequence[Workload]) -> Iterator[None]:
@@ -128,7 +129,7 @@ class TransitionDrill:
             began_s = clock.now_s()
             logs.fault_begins()
             transition.recorder.record(UpgradeBegan(target="", outcome=Outcome.OK))
-            self._say("applying the other version")
+            self._say(Milestone("applying the other version"))
             transition.update.apply()
             awaited = self._awaited()  # Helm may have rendered other Jobs
             causes = self._await_rollouts(awaited)

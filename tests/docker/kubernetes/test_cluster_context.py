@@ -139,7 +139,7 @@ def test_after_kill_9_in_a_stuck_rollout_the_namespace_heals_itself(staging: Sta
     with staging.start("--context", "staging", "--only", "survives") as process:
         assert process.stderr is not None
         try:
-            assert any("rollout: 1 workload" in line for line in process.stderr), "it ended before its rollout"
+            assert any("rollout: " in line for line in process.stderr), "it ended before its rollout"
 
             def undo() -> list[object]:
                 return json.loads(api.get(LEASES, NAMESPACE, lease.NAME)["metadata"]["annotations"][lease.DUTIES])[

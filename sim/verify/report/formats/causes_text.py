@@ -104,7 +104,7 @@ class CausesText(FindingsText):
 
 
 class News:
-    """Announces a cause when it is first found, gets worse or is first measured, and each failed start or journey.
+    """Names a cause when it is first found or gets worse, and each failed start or journey. The end has the rest.
 
     One that is gone from the report is withdrawn.
     ``is_comparing``: only the old side will tell which findings count, so it announces just the starts and journeys.
@@ -143,15 +143,13 @@ class News:
         stopped = [_state(result) for result in cause.results if topic_of(result) <= Topic.JOURNEY]
         if self._is_comparing and not stopped:
             return
-        state = (cause.key, cause.severity, cause.is_measured)
+        state = (cause.key, cause.severity)
         is_new_for_a_workload = self._is_new((*state, subject) for subject in cause.subjects)
         if not self._is_new([state, *stopped]) and not (cause.shares_key and is_new_for_a_workload):
             return
         self._standing[cause.title] = cause
         text.title(cause)
-        if cause.where and not cause.is_hygiene:
-            text.place(cause.where)
-        if cause.is_measured or cause.severity.is_error:
+        if stopped:  # the user may prefer to end the run, and fix that first
             text.worst_consequence(cause)
             if cause.needs_its_quotes:
                 text.chief_evidence(cause.results[0])
@@ -169,7 +167,7 @@ def _failed(results: Iterable[Result]) -> Iterable[Result]:
 
 
 def _states_of(cause: Cause) -> set[Hashable]:
-    state = (cause.key, cause.severity, cause.is_measured)
+    state = (cause.key, cause.severity)
     return {state, *((*state, subject) for subject in cause.subjects), *map(_state, cause.results)}
 
 

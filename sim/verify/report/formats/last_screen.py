@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from enum import IntEnum
 
+from sim.result import Severity
 from sim.verify.report.causes import Cause
 from sim.verify.report.gaps import Gap, Topic
 
@@ -18,7 +19,7 @@ class Detail(IntEnum):
     PLACE = 2
     """For a gap, its message."""
     QUOTE = 3
-    """The most telling line of a log or an event, if it has one."""
+    """The count of the writes that it has lost, or the most telling line of a log or an event, if it has one."""
     FIX = 4
     """Its worst consequence, and the fix."""
     EVIDENCE = 5
@@ -61,7 +62,8 @@ def details_that_fit(entries: Sequence[Entry], fits: Callable[[Details], bool], 
     wishes = (
         (Detail.PLACE, worst),
         (Detail.FIX, worst),
-        (Detail.QUOTE, divided),
+        (Detail.QUOTE, [*divided, *(rank for rank in failing if causes[rank].loss)]),
+        (Detail.FIX, [rank for rank in failing if causes[rank].severity is Severity.CRITICAL]),
         (Detail.PLACE, [*urgent, *explained]),
         (Detail.QUOTE, [*failing, *urgent]),
         (Detail.FIX, [*divided, *urgent]),
@@ -79,14 +81,19 @@ def details_that_fit(entries: Sequence[Entry], fits: Callable[[Details], bool], 
 
 
 def has_essentials(entries: Sequence[Entry], details: Details) -> bool:
-    """Whether each error and gap is named, and the first and those of single applications have their fixes."""
+    """Whether each error and gap is named and each loss counted.
+
+    The first and those of single applications also need their fixes.
+    """
 
     def needed(rank: int, entry: Entry) -> int:
         if isinstance(entry, Gap):
             return Detail.FIX if rank == 0 or entry.topic < Topic.OTHER else Detail.TITLE
         if not entry.severity.is_error:
             return 0
-        return Detail.FIX if rank == 0 or entry.shares_key else Detail.TITLE
+        if rank == 0 or entry.shares_key:
+            return Detail.FIX
+        return Detail.QUOTE if entry.loss else Detail.TITLE
 
     return all(details.get(rank, 0) >= needed(rank, entry) for rank, entry in enumerate(entries))
 

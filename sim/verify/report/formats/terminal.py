@@ -21,6 +21,7 @@ from sim.verify.report.summary import journey_advice
 _SCREEN_LINES = 23
 """Of 24, the prompt takes one."""
 _MAX_CAUSES_IN_FULL = 6
+_MAX_ERRORS_ABOVE = 12
 _MAX_ACCEPTING_LINES = 3
 
 
@@ -120,9 +121,23 @@ class TerminalView:
                 warnings_fail=report.status is Status.FAIL,
             )
 
-        usual = (self._space(entries), reason, self._steps(report, table=False))
-        details = fitting(*usual)
-        return screen(details, *usual) if has_essentials(entries, details) else screen(fitting())
+        between: Sequence[TerminalSection] = (self._space(entries), reason, self._steps(report, table=False))
+        details = fitting(*between)
+        if not has_essentials(entries, details):
+            between, details = (), fitting()
+        return self._errors_without_room(entries, details), *screen(details, *between)
+
+    def _errors_without_room(self, entries: Sequence[Entry], details: Details) -> TerminalSection:
+        """Those that the last screen can only name stand above it, so that each has its count and its fix once."""
+        section = self._section()
+        shortened = (entry for rank, entry in enumerate(entries) if details.get(rank, 0) < Detail.FIX)
+        errors = [entry for entry in shortened if isinstance(entry, Cause) and entry.severity.is_error]
+        for error in errors[:_MAX_ERRORS_ABOVE]:
+            section.cause(error, Detail.FIX, is_first=True, with_evidence=False)
+        if section.height:
+            section.blank_line()
+            section.add("In all, worst first:", dim=True)
+        return section
 
     def _space(self, entries: Sequence[Entry]) -> TerminalSection:
         """The empty line after the entries, if there are any."""

@@ -56,6 +56,8 @@ class TerminalSection(CausesText):
         title_says_it = cause.needs_its_quotes and cause.rule == rule_names.NOT_STARTED
         if detail >= (Detail.EVIDENCE if title_says_it else Detail.FIX):
             self.worst_consequence(cause)
+        elif detail >= Detail.QUOTE and cause.loss:
+            self.add(cause.loss, "  Measured: ", "    ")
         if detail >= Detail.EVIDENCE and (with_evidence or cause.needs_its_quotes):
             self.chief_evidence(cause.results[0])
         elif detail >= Detail.QUOTE and cause.needs_its_quotes:

@@ -23,6 +23,7 @@ from sim.verify.checks.outcome import Repeat
 from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.checks.survives.availability import INTERRUPTED, SINGLE_POINT
 from sim.verify.checks.survives.data.durability import WRITES_LOST
+from sim.verify.checks.survives.journeys.rules import LOSES_WRITES
 from sim.verify.report.causes import causes_of, summary_of
 from sim.verify.report.fixes import Fix, FixState
 from sim.verify.report.formats.causes_text import News
@@ -93,9 +94,12 @@ def _report(*results: Result) -> Report:
     return Report(("k8s",), "2030-01-01", servers=servers, steps=tuple(each for each in steps if each.results))
 
 
+_LAST_SCREEN = "In all, worst first:\n"
+
+
 def _screen(report: Report, *, everything: bool = False) -> str:
     view = TerminalView(80, everything=everything, command="sim verify k8s")
-    return click.unstyle(view.text(report, Path("reports/verify/latest/index.html")))
+    return click.unstyle(view.text(report, Path("reports/verify/latest/index.html"))).rpartition(_LAST_SCREEN)[2]
 
 
 def _crash(*evidence: str, subject: str = _WEB) -> Result:
@@ -222,7 +226,7 @@ def test_the_last_screen_says_why_there_is_no_verdict() -> None:
     assert ("No engine." in screen, "Try: sim doctor" in screen, len(screen.splitlines()) <= 23) == (True, True, True)
 
 
-def test_a_cause_is_news_again_only_when_it_is_measured(audited: list[Result]) -> None:
+def test_a_cause_is_news_again_when_it_stops_a_start(audited: list[Result]) -> None:
     news, later = News(80), _report(*audited, _crash("log: getaddrinfo ENOTFOUND cache.shop.svc"))
     assert "A host name matches no Service" in news.text(_report(*audited))
     assert click.unstyle(news.text(later)).splitlines()[-1] == "  Measured: It crashes (CrashLoopBackOff)."
@@ -345,3 +349,25 @@ def test_a_fix_names_its_workloads_where_those_of_a_cause_need_different_ones() 
     assert "Fix: For web: Add a pod." in _screen(mixed)
     for text in (_screen(mixed, everything=True), render_markdown(mixed)):
         assert "Fix: For uploads: Move its data." in text
+
+
+def test_each_error_is_printed_in_full_once_and_each_loss_is_counted_on_the_last_screen() -> None:
+    advice = "Keep its data. " * 12
+    losses = [
+        LOSES_WRITES.failed(
+            f"Deployment shop/w{n}", f"Loss {n}.", fix=f"{advice}({n})", numbers={"lost": n, "acknowledged": 9}
+        )
+        for n in range(1, 5)
+    ]
+    crashes = _report(*losses, *_failing_workloads(2))
+
+    news = click.unstyle(News(80).text(_report(*losses)))
+    whole = click.unstyle(TerminalView(80, everything=False).text(crashes, Path("r/index.html")))
+
+    assert not any(word in news for word in ("Fix:", "Measured:"))
+    assert whole.count("Fix:") == len(causes_of(crashes))
+    assert all(
+        f"{n} of 9 acknowledged writes were lost" in _screen(crashes) or f"Loss {n}." in _screen(crashes)
+        for n in range(1, 5)
+    )
+    assert len(_screen(crashes).splitlines()) <= 23

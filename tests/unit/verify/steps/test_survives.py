@@ -84,7 +84,7 @@ def test_drills_are_counted_without_gaps_and_keep_their_turns_in_the_history():
 
     Track(runner=runner, schedule=schedule, attempts=attempts, unconfirmed=list, after_turn=lambda: None).work()
 
-    assert lines == ["drill 1 of 4", "drill 2 of 3", "drill 3 of 3"]
+    assert lines == [f"drill {count}, pod killed: web" for count in ("1 of 4", "2 of 3", "3 of 3")]
     assert [call.args[1] for call in attempts.run_until_decided.call_args_list] == [1, 3, 4]
 
 

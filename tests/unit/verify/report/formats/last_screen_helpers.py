@@ -32,6 +32,7 @@ def screen(report: Report) -> str:
     text = click.unstyle(
         TerminalView(80, everything=False, command="sim verify k8s").text(report, Path("r/index.html"))
     )
-    assert len(text.splitlines()) <= 23
     assert max(map(len, text.splitlines())) <= 80
+    text = text.rpartition("In all, worst first:\n")[2]
+    assert len(text.splitlines()) <= 23
     return " ".join(text.split())
