@@ -1,4 +1,4 @@
-"""The Python API and the pytest plug-in: documented servers for tests of one's own. See ``sim docs testing``.
+"""The Python API and the pytest plug-in: real servers for tests of one's own. See ``sim docs testing``.
 
 Nothing is imported here: pytest loads this package in every test run of an environment that has sim installed.
 """

@@ -35,7 +35,7 @@ _INTRODUCTION = """\
 # The Python API
 
 Generated from the code by `nox -s docs`. It is the same on the documented platform and on your own manifests.
-[The guide](../guides/testing.md) has examples, and [the plugin's page](pytest-plugin.md) its options and the reset.
+[Concepts](../concepts.md#in-pytest) has more, and [the plugin's page](pytest-plugin.md) its options and the reset.
 
 Every failure raises a `sim.errors.SimError`, whose message says what to do.
 A wrong name or argument raises its subclass `BadInput`.

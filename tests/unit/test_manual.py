@@ -57,7 +57,6 @@ def test_every_link_leads_to_a_file_and_a_heading() -> None:
 
 def test_the_manual_has_at_most_24000_words_outside_the_reference() -> None:
     manual = [page for page in _pages() if _ROOT / "docs" in page.parents and "reference" not in page.parts]
-    manual.remove(_ON_CALL)
     assert sum(len(page.read_text(encoding="utf-8").split()) for page in manual) <= 24_000
 
 

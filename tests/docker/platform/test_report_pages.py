@@ -117,7 +117,11 @@ def test_no_two_labels_of_an_axis_touch(verification: Browser):
     verification.value("document.querySelectorAll('details').forEach((fold) => fold.open = true)")
     gaps = verification.value("""[...document.querySelectorAll('.scale > span')].flatMap((axis) => {
         const shown = [...axis.children].filter((label) => label.checkVisibility({visibilityProperty: true}));
-        const boxes = shown.map((label) => (range => (range.selectNodeContents(label), range))(new Range()));
-        return boxes.slice(1).map((box, at) => box.getBoundingClientRect().left - boxes[at].getBoundingClientRect().right);
+        const boxes = shown.map((label) => {
+            const text = new Range();
+            text.selectNodeContents(label);
+            return text.getBoundingClientRect();
+        });
+        return boxes.slice(1).map((box, at) => box.left - boxes[at].right);
     })""")
     assert min(gaps) > 4

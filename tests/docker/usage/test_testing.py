@@ -12,7 +12,9 @@ import pytest
 
 from sim.stacks.saved import state
 
-PAGES = [Path(__file__).parents[3] / "docs" / page for page in ("guides/testing.md", "reference/pytest-plugin.md")]
+PAGES = [
+    Path(__file__).parents[3] / "docs" / page for page in ("guides/platform-tests.md", "reference/pytest-plugin.md")
+]
 
 
 @pytest.mark.gate

@@ -94,7 +94,7 @@ def test_the_readmes_example_loses_an_order_and_saves_it(terminal):
 
 
 def test_the_tutorial_ends_in_a_pass(terminal):
-    tutorial = (_DOCS / "tutorial.md").read_text(encoding="utf-8").partition("\n## Optional")[0]
+    tutorial = (_DOCS / "tutorial.md").read_text(encoding="utf-8")
     copy, verify, apply, edit, verify_again = _commands(tutorial)
     terminal.run(copy, 0)
 
@@ -122,13 +122,10 @@ def test_the_tutorial_ends_in_a_pass(terminal):
     assert [fixed["coverage"][key] for key in ("own_programs", "drilled_servers")] == [5, 3]
 
 
-def test_the_optional_part_runs_the_platform_after_the_shop(terminal):
-    shop, _, platform = (_DOCS / "tutorial.md").read_text(encoding="utf-8").partition("\n## Optional")
-    enter_the_shop = _commands(shop)[0]
+def test_the_documented_platform_is_started_and_broken_as_its_guide_says(terminal):
+    output = terminal.machine.run("\n".join(_commands((_DOCS / "guides/stack.md").read_text(encoding="utf-8"))))
 
-    output = terminal.machine.run("\n".join([enter_the_shop, *_commands(platform)]))
-
-    assert "stack tutorial: ready (development" in output
+    assert "stack dev: ready (development" in output
     before_the_kill, after_the_kill = output.split("Heal it: ")
     assert '{"items":[{"sku":' in before_the_kill
     assert '"status":503' in after_the_kill
