@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from importlib import resources
@@ -24,6 +24,9 @@ from sim.topology.validation.shape import fit_model
 PACKAGED = "ecommerce.yaml"
 MAX_FILE_BYTES = 2**20
 _COPY_HINT = "sim init, or start from a copy of the packaged sim/topology/ecommerce.yaml"
+
+_ALERTS_SINCE_0_8 = ("ServerDown", "RabbitMQPublishersBlocked", "RabbitMQDeadLetters", "DependencyFailure", "ApiErrors")
+_PORTS_SINCE_0_8 = (35672, 35673)
 
 
 def load_topology(path: Path | None = None) -> Topology:
@@ -53,19 +56,42 @@ def self_contained(text: str, topology: Topology, path: Path | None) -> tuple[st
 
 
 def same_platform(one: str, other: str) -> bool:
-    """Whether two self-contained topologies differ only in comments and in prose for the reader.
+    """Whether two self-contained topologies differ only in comments, in prose, and in what a later release adds.
 
-    A cluster that an earlier release left running has that release's wording of the packaged file.
+    A cluster that an earlier release left running has that release's version of the packaged file.
     """
-    return one == other or _without_prose(one) == _without_prose(other)
+    if one == other:
+        return True
+    both = [_without_prose(text) for text in (one, other)]
+    if any(map(_is_of_0_7, both)):
+        both = list(map(_as_in_0_7, both))
+    return both[0] == both[1]
 
 
 def _without_prose(text: str) -> Plain:
     data = read_marked(text).data
-    rules = entries(at(data, "monitoring", "prometheus", "rules"))
-    bare: Plain = [merged(rule, {"summary": None, "runbook": None}) for rule in rules]
+    bare: Plain = [merged(rule, {"summary": None, "runbook": None}) for rule in _alert_rules(data)]
     prose: Plain = {"notSimulated": None, "contradictions": None, PROMISES: None}
     return merged(merged(data, prose), {"monitoring": {"prometheus": {"rules": bare}}})
+
+
+def _alert_rules(data: Plain) -> Sequence[Plain]:
+    return entries(at(data, "monitoring", "prometheus", "rules"))
+
+
+def _is_of_0_7(data: Plain) -> bool:
+    return not any(at(rule, "name") in _ALERTS_SINCE_0_8 for rule in _alert_rules(data))
+
+
+def _as_in_0_7(data: Plain) -> Plain:
+    alerts: Plain = [rule for rule in _alert_rules(data) if at(rule, "name") not in _ALERTS_SINCE_0_8]
+    policies: Plain = [
+        merged(rule, {"ports": [port for port in entries(at(rule, "ports")) if port not in _PORTS_SINCE_0_8]})
+        for rule in entries(at(data, "security", "networkPolicies", "rules"))
+    ]
+    return merged(
+        data, {"monitoring": {"prometheus": {"rules": alerts}}, "security": {"networkPolicies": {"rules": policies}}}
+    )
 
 
 def topology_text(path: Path | None = None) -> str:
@@ -171,7 +197,7 @@ def describe_same_servers(text: str, other: str) -> bool:
         return parse_topology(written, "a stack's topology").model_copy(update={"contradictions": (), PROMISES: None})
 
     try:
-        return text == other or without_prose(text) == without_prose(other)
+        return same_platform(text, other) or without_prose(text) == without_prose(other)
     except BadInput:
         return False
 

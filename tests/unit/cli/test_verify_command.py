@@ -19,7 +19,7 @@ from sim.errors import BadInput, RigError
 from sim.not_checked import NotChecked
 from sim.result import Rule, Severity, Step
 from sim.support.redaction import GATE
-from sim.support.waiting_text import waiting_text
+from sim.support.wording import Milestone
 from sim.verdict import Status
 from sim.verify.checks.starts.service_ports import DEAD_PORT
 from sim.verify.checks.survives.data.durability import WRITES_LOST
@@ -91,7 +91,7 @@ def test_json_is_all_that_is_printed() -> None:
 
 def test_findings_are_told_once_and_before_an_api_server_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
     def ask(context: Verification, *_: object, **__: object) -> None:
-        context.say("starting the API server")
+        context.say(Milestone("starting the API server"))
         raise RigError("No engine.")
 
     monkeypatch.setattr(accepted, "_ask", ask)
@@ -99,19 +99,6 @@ def test_findings_are_told_once_and_before_an_api_server_is_waited_for(monkeypat
     assert ran.stderr.count("ERROR  A Service targets a port") == 1
     assert ran.stderr.index("ERROR  A Service targets a port") < ran.stderr.index("starting the API server")
     assert json.loads(ran.stdout)["causes"][0]["severity"] == "error"
-
-
-def test_a_log_gets_no_line_for_each_second_of_a_wait(step_five: Callable[[Any], None]) -> None:
-    def waiting(context: Verification) -> Any:
-        for waited_s, names in ((0, "abc"), (1, "abc"), (40, "abc"), (41, "c"), (42, "c")):
-            context.say(waiting_text("rollout", list(names), "to recover", waited_s=waited_s, left_s=100 - waited_s))
-        return []
-
-    step_five(waiting)
-    assert [line for line in _verify(SHOP, only="5").stderr.splitlines() if line.startswith("rollout")] == [
-        "rollout: waiting for a, b and 1 more to recover",
-        "rollout: waiting up to 59 s more for c to recover",
-    ]
 
 
 def test_a_cause_is_accepted_with_its_consequences(step_five: Callable[[Any], None]) -> None:
@@ -246,7 +233,7 @@ def test_no_secret_reaches_any_file_and_text_stays_text(step_five: Callable[[Any
 
     step_five(leaking)
     ran = _verify(changed("canary-sessions-c402", "mysql"), only="5")
-    assert "mysql says [redacted]" in ran.stderr
+    assert "Rows are lost" in ran.stderr
     texts = [ran.stdout, ran.stderr, *(each.read_text() for each in _LATEST.iterdir())]
     assert not [text for text in texts if "canary" in text or "password=mysql" in text or "\x1b" in text]
     assert "mysql says [redacted]" in ran.stdout

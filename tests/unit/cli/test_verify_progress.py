@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from sim.cli.verify.output import showing_progress
+from sim.support.waiting_text import waiting_text
 from sim.support.wording import Milestone, Notice, labelled
 
 _SAID = (
@@ -23,3 +24,13 @@ def test_a_long_run_logs_only_its_milestones_and_notices(capsys, is_long, printe
         for text in _SAID:
             progress(text)
     assert capsys.readouterr().err.splitlines() == [_SAID[number] for number in printed]
+
+
+def test_a_log_gets_no_line_for_each_second_of_a_wait(capsys):
+    with showing_progress() as progress:
+        for waited_s, names in ((0, "abc"), (1, "abc"), (40, "abc"), (41, "c"), (42, "c")):
+            progress(waiting_text("rollout", list(names), "to recover", waited_s=waited_s, left_s=100 - waited_s))
+    assert capsys.readouterr().err.splitlines() == [
+        "rollout: waiting for a, b and 1 more to recover",
+        "rollout: waiting up to 59 s more for c to recover",
+    ]

@@ -152,10 +152,12 @@ def test_cluster_of_a_release_has_the_same_platform_despite_its_wording() -> Non
     assert same_platform(today.replace("reason: it ", "reason: this "), today)
     assert not same_platform(today.replace("amqpPort: 5672", "amqpPort: 5673"), today)
     assert not same_platform(today.replace("> 1000", "> 2000"), today)
+    assert not same_platform(today.replace("> 0.05", "> 0.5"), today)  # in an alert that the release did not have
 
 
 def test_project_settings_of_the_repository_are_valid() -> None:
-    settings = (block for block in _blocks("toml") if not block.startswith("[project."))  # not a plugin's entry point
+    others = ("[project.", "title = ")  # a plugin's entry point, and an incident
+    settings = (block for block in _blocks("toml") if not block.startswith(others))
     written = [*settings, *_examples("sim.toml")]
     assert len(written) >= 2
     for text in written:
