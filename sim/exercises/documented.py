@@ -15,12 +15,12 @@ from sim.documented.servers.kinds import KINDS
 from sim.documented.servers.prometheus.alerts import about_platform, alert_sources, any_prometheus
 from sim.engine.connection import connect
 from sim.errors import BadInput, SimError
+from sim.exercises.setting_edits import SettingEdits
 from sim.exercises.site import Customer, Page, Target
 from sim.faults.by_hand import context_on
 from sim.history import Outcome
 from sim.load.journeys.trial import try_journey
 from sim.load.journeys.writes import JourneyWrites
-from sim.servers.settings import Settings
 from sim.support.settings.journey_parsing import parse_journeys
 from sim.support.wording import listed
 from sim.topology.load import parse_topology
@@ -50,7 +50,7 @@ class DocumentedSite:
         self._topology = parse_topology(stack.saved.topology, "the stack's topology")
         self._context = context_on(stack, self._topology, stack.clock)
         self._depths: Mapping[str, int] = {}
-        self._settings: Settings | None = None
+        self._settings = SettingEdits()
         self.stack_id, self.environment = stack.id, str(stack.plan.environment)
         self.has_alerts = bool(stack.plan.of_kind("prometheus"))
         self.differences = [alert_waits.DECLARED if self.has_alerts else "This stack has no Prometheus, so no alerts."]
@@ -126,7 +126,7 @@ class DocumentedSite:
         watched = {one for target in self.targets() for one in target.pods}
         found = {f"{name} was started": stack.engine.state(name).started_at for name in sorted(watched)}
         if settings := stack.servers.settings(pod):
-            with suppress(SimError):  # while it is down, it keeps those that it had
-                self._settings = settings.read()
+            with suppress(SimError):  # it may be down
+                self._settings.see(settings.read() or {})
         owner = server.app if KINDS[server.kind].cluster_name else pod
-        return found | {f"{name} of {owner} was changed": value for name, value in (self._settings or {}).items()}
+        return found | {f"{name} of {owner} was changed": value for name, value in self._settings.edited.items()}
