@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from sim.not_checked import NotChecked
 from sim.result import Result, Step, StepRun
+from sim.verdict import Status
 from sim.verify.checks.outcome import no_evidence
 from sim.verify.checks.rules import rules_by_name
 
@@ -35,8 +36,12 @@ def as_recorded(runs: Sequence[StepRun], recorded: Sequence[StepRun]) -> list[St
 def _step_as_recorded(run: StepRun, recorded: Sequence[Result]) -> StepRun:
     did_not_count = {result.key for result in recorded if result.not_checked}
     did_not_count -= {result.key for result in recorded if result.is_undecided}
+    passed = {result.key: result for result in recorded if result.status is Status.PASS}
     results = []
     for result in run.results:
+        if _passed_until_0_7(result) and result.key in passed:
+            results.append(passed[result.key])
+            continue
         is_excused = result.is_undecided and result.key in did_not_count
         results.append(replace(result, not_checked=NotChecked.EARLIER_RELEASE) if is_excused else result)
     # Some of what was then the step's lack of evidence is now told by the entries.
@@ -44,3 +49,8 @@ def _step_as_recorded(run: StepRun, recorded: Sequence[Result]) -> StepRun:
     if all(result.rule.name != rule.name for result in results):
         results += [replace(result, rule=rule) for result in recorded if result.rule.name == rule.name]
     return replace(run, results=tuple(results))
+
+
+def _passed_until_0_7(result: Result) -> bool:
+    """A readiness probe whose pods were restarted by their liveness probe, which is a finding of its own."""
+    return result.rule.name == "readiness-cascades" and result.not_checked is NotChecked.REPORTED_ELSEWHERE
