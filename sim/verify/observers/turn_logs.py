@@ -53,6 +53,7 @@ class TurnLogs:
     def __init__(self, platform: Deployed) -> None:
         self._platform = platform
         self._turn: _Turn | None = None
+        self._owners: set[_Owner] = set()
 
     def start(self) -> None:
         self._platform.view.follow(self._follow_ending_pod, lambda _type, _event: None)
@@ -64,6 +65,7 @@ class TurnLogs:
     @contextmanager
     def recording(self, recorder: Recorder, workloads: Sequence[Workload]) -> Iterator[None]:
         """Records their logs at the end of the block, if a fault has begun in it."""
+        self._owners = {(workload.namespace, *controller_of(workload)) for workload in workloads}
         try:
             yield
         finally:
@@ -82,13 +84,13 @@ class TurnLogs:
 
     def _follow_ending_pod(self, event_type: str, pod: Object) -> None:
         """The kubelet deletes a pod's log with it, so that has to be read while the pod stops."""
-        turn = self._turn
-        if turn is None or event_type == "DELETED" or not is_ending(pod):
+        turn, owner = self._turn, (namespace_of(pod), *owner_of(pod))
+        if turn is None or event_type == "DELETED" or not is_ending(pod) or owner not in self._owners:
             return
         for container in container_statuses(pod):
             if (uid_of(pod), container) not in turn.ended:
                 lines: deque[str] = deque(maxlen=_MAX_READ_LINES)
-                turn.ended[uid_of(pod), container] = (namespace_of(pod), *owner_of(pod)), lines
+                turn.ended[uid_of(pod), container] = owner, lines
                 query = _query(container, turn) | {"follow": "true"}
                 threading.Thread(target=self._stream, args=(pod, query, lines), name="log", daemon=True).start()
 

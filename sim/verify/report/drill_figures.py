@@ -11,7 +11,7 @@ from sim.checks.recovery import lasted
 from sim.report.charts.operations_timeline import operations_timeline
 from sim.support.wording import counted
 from sim.verify.report.charts.strips import as_operations
-from sim.verify.report.pictures.strip import CHECKS, JOURNEY, REQUESTS, WRITES, Strip, Writes
+from sim.verify.report.pictures.strip import ALLOWED, CHECKS, JOURNEY, REQUESTS, WRITES, Strip, Writes
 
 _NOUNS = {CHECKS: "availability check", WRITES: "test write", JOURNEY: "write"}
 _HARM = "harm"
@@ -92,7 +92,9 @@ def _journey_writes(writes: Writes) -> list[_Phrase]:
         words.append(_harm(f"{len(writes.lost_s)} lost{of_earlier}", writes))
     if writes.stuck_s:
         words.append(_harm(f"{len(writes.stuck_s)} stuck", writes))
-    if writes.repeated_s:
+    if writes.repeated_s and writes.allows_repeats:
+        words.append((_PLAIN, f"{len(writes.repeated_s)} repeated ({ALLOWED})"))
+    elif writes.repeated_s:
         words.append(_harm(f"{len(writes.repeated_s)} repeated", writes))
     return words if writes.harmed else [*words, (_QUIET, "none lost")]
 

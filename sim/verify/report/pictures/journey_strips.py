@@ -29,7 +29,7 @@ def journey_strips(
         for turn in account.turns:
             sent = turn.turn.balance.writes
             writes = _writes(turn, findings)
-            if not (sent or writes.harmed):
+            if not (sent or writes.harmed or writes.repeated_s):
                 continue
             origin_s, fault_s = faults.before(turn.turn.balance.count, sent)
             on_path = tuple(workload for workload in turn.turn.suspects.hit if workload in journey.path)
@@ -38,7 +38,7 @@ def journey_strips(
                 fault_s=fault_s,
                 asked=JOURNEY,
                 done=times_and_outcomes(sent),
-                writes=writes if writes.acknowledged or writes.harmed else None,
+                writes=writes if writes.acknowledged or writes.harmed or writes.repeated_s else None,
                 without=on_path or tuple(turn.turn.suspects.hit),
             )
             yield turn.drill, strip.counted_from(origin_s)
@@ -55,6 +55,7 @@ def _writes(turn: TurnWrites, findings: Sequence[Result]) -> Writes:
         repeated_s=tuple(write.t_s for write in turn.repeated),
         lost_of_earlier=sum(write.id not in own_ids for write in turn.lost),
         excuse=ACCEPTED if is_accepted else "",
+        allows_repeats=turn.turn.suspects.journey.allows_repeats,
     )
 
 

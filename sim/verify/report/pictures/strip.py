@@ -24,10 +24,11 @@ class Writes:
     lost_of_earlier: int = 0
     """How many of the lost ones were acknowledged before this turn."""
     excuse: str = ""
+    allows_repeats: bool = False
 
     @property
     def harmed(self) -> int:
-        return len(self.lost_s) + len(self.stuck_s) + len(self.repeated_s)
+        return len(self.lost_s) + len(self.stuck_s) + (0 if self.allows_repeats else len(self.repeated_s))
 
 
 @dataclass(frozen=True, slots=True)

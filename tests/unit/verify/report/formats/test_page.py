@@ -8,17 +8,20 @@ from itertools import combinations
 
 import pytest
 
+from sim.history import Outcome
 from sim.report.charts.layers import ROW, laid_out
 from sim.result import Replacement
 from sim.verdict import Fidelity
 from sim.verify.events import operations as ops
 from sim.verify.report.causes import causes_of
 from sim.verify.report.charts.connection_matrix import connection_matrix
+from sim.verify.report.drill_figures import strip_words
 from sim.verify.report.fixes import PATCH_FILE, Fix, FixState
 from sim.verify.report.formats.page import render_page
 from sim.verify.report.measured_figures import MeasuredFigures
 from sim.verify.report.model import Report
 from sim.verify.report.pictures.connections import ProbedConnection, connections_in
+from sim.verify.report.pictures.strip import ACCEPTED, JOURNEY, Strip, Writes
 from sim.verify.report.pictures.workloads import short_names
 from tests.unit.samples.verifications.verify_live_sample import inventory_of, made, seen, subject
 from tests.unit.samples.verifications.verify_page_sample import MARKUP, Shop
@@ -166,3 +169,21 @@ def test_names_stay_text_in_every_picture() -> None:
     report = replace(report, fixes=(Fix(MARKUP, keys, (MARKUP,), FixState.PROVED, MARKUP, MARKUP, MARKUP, MARKUP),))
     assert not re.search("<img|<b id", render_page(report))
     assert all("&lt;img" in section(report, each) for each in ("wrong", "map", "connections", "drills", "blast"))
+
+
+@pytest.mark.parametrize(
+    ("writes", "words"),
+    [
+        (Writes(9, (1.0,)), [("", "9 acknowledged"), ("harm", "1 lost")]),
+        (Writes(9, (1.0,), excuse=ACCEPTED), [("", "9 acknowledged"), ("", "1 lost (accepted)")]),
+        (Writes(9, (), repeated_s=(1.0,)), [("", "9 acknowledged"), ("harm", "1 repeated")]),
+        (
+            Writes(9, (), repeated_s=(1.0,), allows_repeats=True),
+            [("", "9 acknowledged"), ("", "1 repeated (allowed)"), ("quiet", "none lost")],
+        ),
+        (None, [("quiet", "0 of 1 write failed"), ("quiet", "none counted")]),
+    ],
+)
+def test_a_journeys_writes_are_red_only_where_they_are_a_failure(writes, words) -> None:
+    strip = Strip("Journey order", (0.0, 2.0), JOURNEY, ((1.0, Outcome.OK),), writes)
+    assert strip_words(strip, is_failing=False) == words
