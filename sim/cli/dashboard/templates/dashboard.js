@@ -32,7 +32,7 @@ const GONE = 410, NEEDS_CONSENT = 409;
 
 // What was not seen just now is not shown: it may no longer be true.
 const withdraw = (part, text) => {
-  part.shown = "";
+  delete part.shown;
   part.replaceChildren(Object.assign(document.createElement("p"), { className: "problem", textContent: text }));
 };
 
