@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 
+from sim.cluster.api import ApiResponse
 from sim.develop.attaching import undo_drills
 from sim.develop.checkpoints.resetting import heal
 from sim.develop.opening import open_manifests
 from sim.develop.stack import ManifestStack
 from sim.errors import Refused, RigError, SimError
+from sim.manifests.discover.model import Workload
 from sim.stacks.saved import checkpoints, freshness, state
 from sim.stacks.saved.checkpoints import BY_EXERCISE, SET_ASIDE, restarting
 from sim.stacks.watchdog import start_watchdog
@@ -54,7 +56,7 @@ def _give_back(stack: ManifestStack, ownership: ExitStack, afterwards: _Afterwar
                 with suppress(SimError):  # a fault that cannot be undone ends with its container
                     heal(stack.checkpoints)
                 if checkpoint.taken_by == BY_EXERCISE:
-                    _bring_pods_back(stack)
+                    notes += _bring_pods_back(stack)
                 notes += (f"After the return of its data, {problem}" for problem in stack.checkpoints.give_back())
             afterwards(stack)
         except SimError as error:
@@ -63,21 +65,39 @@ def _give_back(stack: ManifestStack, ownership: ExitStack, afterwards: _Afterwar
             checkpoints.leave_notes(stack.id, notes)
 
 
-def _bring_pods_back(stack: ManifestStack) -> None:
-    """A checkpoint returns to the pods that are there. An incident or its trainee may have scaled some away."""
-    api, engine = stack.running.api, stack.engine
+def _bring_pods_back(stack: ManifestStack) -> list[str]:
+    """A checkpoint returns to the pods that are there. An incident or its trainee may have scaled some away.
+
+    Returns what the user has to know.
+    """
     undo_drills(stack.running, stack.deployment)
-    for workload in stack.workloads.by_name.values():
-        if workload.id.kind in {"Deployment", "StatefulSet"} and not workload.created_for:
-            replicas = {"spec": {"replicas": workload.replicas}}
-            with suppress(Refused):  # the trainee has deleted it
-                api.patch(CONTROLLERS[workload.id.kind], workload.namespace, workload.name, replicas)
+    notes = scale_up(stack.running.api, stack.workloads.by_name.values())
 
-    def have_all_started() -> bool:
-        pods = engine.pods.all()
-        return all(name in pods and pods[name]["status"].get("phase") == "Running" for name in engine.lasting)
+    def missing_pods() -> list[str]:
+        pods = stack.engine.pods.all()
+        running = {name for name, pod in pods.items() if pod["status"].get("phase") == "Running"}
+        return sorted(set(stack.engine.lasting) - running)
 
-    poll(have_all_started, stack.clock, deadline_s=_POD_TIMEOUT_S, poll_s=1.0)
+    poll(lambda: not missing_pods(), stack.clock, deadline_s=_POD_TIMEOUT_S, poll_s=1.0)
+    if missing := missing_pods():
+        notes.append(f"Not running when the data returned: {', '.join(missing)}. sim status says why.")
+    return notes
+
+
+def scale_up(api: ApiResponse, workloads: Iterable[Workload]) -> list[str]:
+    """To the replicas of their manifests; returns the refusals. Never down: a StatefulSet may then delete PVCs."""
+    refusals = []
+    for workload in workloads:
+        if workload.id.kind not in {"Deployment", "StatefulSet"} or workload.created_for:
+            continue
+        resource = CONTROLLERS[workload.id.kind]
+        try:
+            live = api.get(resource, workload.namespace, workload.name)
+            if live and live["spec"]["replicas"] < workload.replicas:
+                api.patch(resource, workload.namespace, workload.name, {"spec": {"replicas": workload.replicas}})
+        except Refused as error:
+            refusals.append(f"{workload.id} could not be scaled back to {workload.replicas}. {error.what}")
+    return refusals
 
 
 def require_ready(problems: list[str]) -> None:
