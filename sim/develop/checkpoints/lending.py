@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 
-from sim.cluster.api import ApiResponse
+from sim.cluster.api import KubernetesApi
 from sim.develop.attaching import undo_drills
 from sim.develop.checkpoints.resetting import heal
 from sim.develop.opening import open_manifests
@@ -84,7 +84,7 @@ def _bring_pods_back(stack: ManifestStack) -> list[str]:
     return notes
 
 
-def scale_up(api: ApiResponse, workloads: Iterable[Workload]) -> list[str]:
+def scale_up(api: KubernetesApi, workloads: Iterable[Workload]) -> list[str]:
     """To the replicas of their manifests; returns the refusals. Never down: a StatefulSet may then delete PVCs."""
     refusals = []
     for workload in workloads:
