@@ -98,6 +98,35 @@ def test_a_worker_that_has_stopped_may_still_hold_a_job(settings):
     assert drilled.not_passed() == [(_STUCK, "worker", "error")]
 
 
+class _NoQueue(list):
+    def append(self, job):
+        """The web server answers with success, and publishes nothing."""
+
+
+def _stop_publishing(shop):
+    shop.jobs = _NoQueue()
+
+
+def _stall(shop):
+    shop.is_stalled = True
+
+
+@pytest.mark.parametrize(
+    ("hit", "fault", "culprit", "advice"),
+    [
+        (WEB, _stop_publishing, "web", "while it cannot publish"),
+        (STORE, _stop_publishing, "worker", "or web answers with success and publishes none"),
+        (WEB, _stall, "worker", "Have the worker consume again"),
+    ],
+)
+def test_writes_that_reach_no_queue_may_never_have_been_published(hit, fault, culprit, advice):
+    drilled = Drilled(Shop())
+    drilled.drill("hang", [hit], fault)
+    assert drilled.not_passed() == [(_STUCK, culprit, "error")]
+    failure = _failure(drilled)
+    assert advice in (failure.fix or failure.rule.fix)
+
+
 @pytest.mark.parametrize("workers", [(), (WORKER,)])
 def test_writes_that_go_with_their_table_are_in_no_queue(workers):
     def drop_table(shop):

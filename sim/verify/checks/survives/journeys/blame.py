@@ -28,6 +28,11 @@ _SURVIVE_OUTAGE = (
     "Have {clients} pass on each failure of {server}: answer with an error unless the write is committed, or confirmed"
     " as a persistent message in a durable queue, and requeue a job that has failed."
 )
+_PUBLISH_AGAIN = "Have it connect to its queue again after a failure, and answer with an error while it cannot publish."
+_EITHER_SIDE = (
+    "Either {worker} takes jobs and finishes none, or {entries} answers with success and publishes none: their logs"
+    " tell which. Have it connect again after a connection error."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +91,22 @@ class Suspects:
         workload = self.busiest_program()
         job_processors = self.journey.workers or self.journey.entries
         return job_processors[0] if workload in self.subjects.servers and len(job_processors) == 1 else workload
+
+    def blame_for_standstill(self, balance: TurnBalance) -> Blame:
+        """A write that a queue has waits for a worker. One that no queue has may never have been published.
+
+        The ``fix`` is empty where the rule's own applies.
+        """
+        workers = self.journey.workers
+        worker = workers[0] if len(workers) == 1 else self.busiest_program()
+        if balance.count.unfinished or not set(workers).isdisjoint(self.hit):
+            return Blame(worker, "")
+        if self._programs() and not self._servers():
+            return Blame(self.busiest_program(), _PUBLISH_AGAIN)
+        names = self.subjects.names
+        return Blame(
+            worker, _EITHER_SIDE.format(worker=names(workers) or "a worker", entries=names(self.journey.entries))
+        )
 
     def busiest_program(self) -> str:
         """The one most likely to have held the writes; a server if no program was hit.

@@ -225,16 +225,16 @@ class _Judge:
             evidence.append("sim found them in no queue")
         if not count.is_flowing and not count.refusal:
             evidence.append("the writes that sim sent after the drill have not arrived, either")
-        workers = self.journey.workers
-        workload = workers[0] if len(workers) == 1 else turn.suspects.busiest_program()
+        blame = turn.suspects.blame_for_standstill(balance)
         if balance.stuck:
             what = "were left stuck" if count.unfinished else "did not arrive"
             if balance.delayed:
                 evidence.append(f"{len(balance.delayed)} more were left waiting")
-            return self._failed(self.rules.stuck, workload, turn, balance.stuck, what, *evidence)
+            failure = self._failed(self.rules.stuck, blame.workload, turn, balance.stuck, what, *evidence)
+            return replace(failure, fix=blame.fix or failure.fix)
         places = (found.queue for found in count.unfinished if found.queue.location.role is not LocationRole.QUEUED)
         what = f"were left waiting in {listed(map(str, places))}"
-        failure = self._failed(self.rules.stuck, workload, turn, balance.delayed, what, *evidence)
+        failure = self._failed(self.rules.stuck, blame.workload, turn, balance.delayed, what, *evidence)
         return replace(failure, severity=Severity.WARNING, fix=_REDELIVER_SOONER)
 
     def _failed(
