@@ -41,12 +41,15 @@ def _finish_return(stack_id: str) -> None:
     context = click.get_current_context()
     if context.command.name in _NEED_NO_DATA:
         return
-    with spinner(f"returning the data of stack {stack_id}, which a killed test run had borrowed"):
+    with spinner(f"returning the data of stack {stack_id}, which a killed test run or exercise had borrowed"):
         notes = finish_return(stack_id, is_late=True)
     if notes is None:  # the watchdog may have been a moment earlier; it has that lock alone until the data is back
         _await_lock(checkpoints.tests_lock(stack_id), stack_id, shared=True)
         return
-    for note in (f"A test run was killed. Stack {stack_id} has its data from before the tests again.", *notes):
+    for note in (
+        f"A test run or an exercise was killed. Stack {stack_id} has its data from before that again.",
+        *notes,
+    ):
         say(wrapped(note, "note: ", "  "))
     context.meta[RETURNED] = stack_id
 
@@ -55,7 +58,7 @@ def _await_lock(file: Path, stack_id: str, *, shared: bool) -> None:
     if not file.exists():
         return
     if (free := try_lock(file, shared=shared, create=False)) is None:
-        with spinner(f"waiting for a test run that restarts stack {stack_id}"):
+        with spinner(f"waiting for a test run or an exercise that restarts stack {stack_id}"):
             free = lock(file, deadline_s=checkpoints.RESTART_TIMEOUT_S, shared=shared)
     if free:
         free.close()

@@ -71,7 +71,7 @@ def restart_lock(stack_id: str) -> Path:
 def restarting(stack_id: str) -> TextIO:
     """Other commands wait for this lock, also when the tests have been killed and only this process is left."""
     if (held := lock(restart_lock(stack_id), deadline_s=RESTART_TIMEOUT_S)) is None:
-        raise RigError(f"Another test run is still restarting stack {stack_id}.", next_step="wait for it")
+        raise RigError(f"Another test run or exercise is still restarting stack {stack_id}.", next_step="wait for it")
     return held
 
 

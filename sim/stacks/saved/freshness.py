@@ -75,7 +75,9 @@ def set_aside_data(stack_id: str) -> str:
 def unreturned_data(stack_id: str) -> str:
     """Says that the stack does not have its developer's data, or only a part of any; empty if it does."""
     if state.borrowed_folder(stack_id).exists():
-        return f"A test run has not restored the data of stack {stack_id}. sim up --stack {stack_id} does."
+        return (
+            f"A test run or an exercise has not restored the data of stack {stack_id}. sim up --stack {stack_id} does."
+        )
     finishing = f"The next sim reset --stack {stack_id} does"
     if checkpoint := checkpoints.load(stack_id, checkpoints.SET_ASIDE):
         if not checkpoint.is_complete:

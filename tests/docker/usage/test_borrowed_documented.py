@@ -121,7 +121,7 @@ def test_sim_reset_returns_the_data_when_all_of_sim_was_killed(project: Data, be
         for name in ("watchdog", "keeper", "agent"):
             processes[name].kill()
         tests.kill()
-    assert f"A test run has not restored the data of stack {_STACK}" in " ".join(_run(*SIM, "ls").split())
+    assert f"an exercise has not restored the data of stack {_STACK}" in " ".join(_run(*SIM, "ls").split())
     output = " ".join(_run(*SIM, "reset", "--stack", _STACK).split())
-    assert "has its data from before the tests again" in output, output
+    assert "has its data from before that again" in output, output
     assert project.read() == before

@@ -33,7 +33,7 @@ def lent(stack_id: str) -> Iterator[DocumentedStack]:
         with restarting(stack_id):
             borrowed.enter_context(state.ownership(stack_id))
             if state.borrowed_folder(stack_id).exists():  # this run would overwrite the only copy
-                raise RigError(f"Another test run still uses stack {stack_id}.", next_step="wait for it")
+                raise RigError(f"Another test run or exercise still uses stack {stack_id}.", next_step="wait for it")
             watchdog = borrowed.enter_context(start_watchdog(stack_id))
             borrowed.callback(watchdog.release)
             abandoned_lock(stack_id).touch()
@@ -114,6 +114,6 @@ def failed_return(stack_id: str) -> str:
     waiting = checkpoints.snapshot_of(stack_id, SET_ASIDE)
     file = waiting if waiting.exists() else waiting.with_name("returned")
     return (
-        f"Stack {stack_id} has not got its data from before the tests back. The next command on it tries again, and"
+        f"Stack {stack_id} has not got its own data back. The next command on it tries again, and"
         f" sim snapshot restore {file} starts another stack with that data."
     )
