@@ -183,6 +183,7 @@ class Scenario:
 
     ``cluster``: it needs a Kubernetes cluster, ``bare`` or with the ``platform`` on it. ``stand_ins`` are the parts of
     that cluster, beside the control plane, on which the claim rests; they count for its fidelity.
+    ``skips_stand_ins``: it does nothing unless all of them are real, so on a stand-in no evidence is missing.
 
     ``capabilities``: what it needs of the backend; where one is lacking, it is left out with the reason.
 
@@ -255,6 +256,7 @@ class Scenario:
     load_test: bool = False
     promises: tuple[str, ...] = ()
     objective_keys: Callable[[Topology], Collection[str]] | None = None
+    skips_stand_ins: bool = False
 
     @property
     def all_capabilities(self) -> tuple[Capability, ...]:

@@ -224,6 +224,7 @@ SCENARIO = Scenario(
     cluster="bare",
     product_claim=True,
     stand_ins=("cert-manager", "traefik-provider", "kubelet", "pod-network"),
+    skips_stand_ins=True,
     requires=(Requirement("an ingress that terminates TLS", lambda t: bool(t.ingress and t.ingress.tls_termination)),),
     expected_duration_s=180.0,
     source="RFC 8555, 8.3 HTTP Challenge",

@@ -136,7 +136,14 @@ def _scrapes_services_and_databases(topology: Topology) -> bool:
 
 
 _scenario = partial(
-    Scenario, section="9", needs=(), essential=False, cluster="bare", product_claim=True, stand_ins=(_OPERATOR,)
+    Scenario,
+    section="9",
+    needs=(),
+    essential=False,
+    cluster="bare",
+    product_claim=True,
+    stand_ins=(_OPERATOR,),
+    skips_stand_ins=True,
 )
 SCENARIOS = (
     _scenario(

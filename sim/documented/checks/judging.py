@@ -244,7 +244,8 @@ def _verdict(scenario: Scenario, evidence: Evidence, fidelity: Fidelity) -> tupl
             return _failed_by_server(verdict, causes.as_one_cause(down_after), down_lines)
         verdict = replace(verdict, evidence=(*verdict.evidence, *down_lines))
 
-    if faults or not _has_observed(evidence):  # no image explains that
+    had_nothing_to_do = scenario.skips_stand_ins and _rests_on_a_stand_in(scenario, evidence)
+    if faults or not (_has_observed(evidence) or had_nothing_to_do):  # no image explains that
         verdict = replace(verdict, beyond_fidelity=False, contradiction="")
     else:
         verdict = _on_these_images(scenario, evidence, fidelity, verdict)

@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 from sim.scenarios.failover.checks.partitions import check_membership, with_checks
 from sim.scenarios.failover.checks.restoring import CLUSTER, QUEUES, SERVERS, check_restored
+from sim.scenarios.kubernetes import certificates, monitoring
 
 from sim.checks import operations as ops
 from sim.checks.findings import Findings
@@ -78,6 +79,20 @@ def test_no_contradiction_or_stand_in_excuses_missing_evidence_or_a_dead_server(
     assert _counted(verdict, stand_in=stand_in) is Status.UNKNOWN
     assert _counted(verdict, ping, crash, stand_in=stand_in) is Status.UNKNOWN
     assert _counted(verdict, ping, down, stand_in=stand_in) is Status.FAIL
+
+
+@pytest.mark.parametrize("scenario", [certificates.SCENARIO, *monitoring.SCENARIOS], ids=lambda each: each.name)
+def test_a_scenario_that_needs_the_real_operator_lacks_no_evidence_on_its_stand_in(scenario: Scenario) -> None:
+    def counts_on(fidelity: Fidelity, *seen: Observation) -> bool:
+        operator = scenario.stand_ins[0]
+        image = ResolvedImage(operator, operator, "used", "sha256:1", operator, "1.0", fidelity)
+        result = judge(scenario, Evidence(seen, load_topology(), "development", {operator: image}))
+        assert result.verdict is Status.UNKNOWN
+        return counts(result, strict=False)
+
+    assert not counts_on(Fidelity.STAND_IN)
+    assert counts_on(Fidelity.SAME_SOFTWARE)
+    assert counts_on(Fidelity.STAND_IN, _seen(ops.RIG_FAULT, Outcome.FAILED, message="the engine is gone"))
 
 
 @pytest.mark.parametrize("verdict", [_KNOWN, _BEYOND])
