@@ -25,6 +25,8 @@ from sim.stacks.sweeping import sweep_all
 from sim.support.programs import program_path
 
 _USER = 65534
+_PROGRAMS = ("kustomize", "kubectl", "docker-buildx")
+"""sim would download them, and the laptop has no network."""
 # An overlay opens a folder such as /root to the user, in these namespaces alone.
 _BOOT = """
 ip link set lo up
@@ -136,7 +138,7 @@ def laptop():
     if sys.platform != "linux" or os.geteuid() != 0:
         pytest.skip("only root on Linux can make the namespaces")
     client, address = find_engine()
-    programs = [Path(sysconfig.get_path("scripts")), *(program_path(name).parent for name in ("kustomize", "kubectl"))]
+    programs = [Path(sysconfig.get_path("scripts")), *(program_path(name).parent for name in _PROGRAMS)]
     needed = [*programs, Path(sys.executable).resolve(), Path(sim.__file__)]
     closed = sorted({folder for path in needed for folder in path.parents if not folder.stat().st_mode & 0o001})
     with ExitStack() as undo:
