@@ -85,19 +85,23 @@ def _bring_pods_back(stack: ManifestStack) -> list[str]:
 
 
 def scale_up(api: KubernetesApi, workloads: Iterable[Workload]) -> list[str]:
-    """To the replicas of their manifests; returns the refusals. Never down: a StatefulSet may then delete PVCs."""
-    refusals = []
+    """Scales to the replicas of the manifests, and returns a note for each change and refusal.
+
+    It never scales down: a StatefulSet may then delete PVCs.
+    """
+    notes = []
     for workload in workloads:
         if workload.id.kind not in {"Deployment", "StatefulSet"} or workload.created_for:
             continue
-        resource = CONTROLLERS[workload.id.kind]
+        resource, wanted = CONTROLLERS[workload.id.kind], workload.replicas
         try:
             live = api.get(resource, workload.namespace, workload.name)
-            if live and live["spec"]["replicas"] < workload.replicas:
-                api.patch(resource, workload.namespace, workload.name, {"spec": {"replicas": workload.replicas}})
+            if live and (replicas := live["spec"]["replicas"]) < wanted:
+                api.patch(resource, workload.namespace, workload.name, {"spec": {"replicas": wanted}})
+                notes.append(f"{workload.id} is scaled from {replicas} to {wanted}, as in its manifest.")
         except Refused as error:
-            refusals.append(f"{workload.id} could not be scaled back to {workload.replicas}. {error.what}")
-    return refusals
+            notes.append(f"{workload.id} could not be scaled back to {wanted}. {error.what}")
+    return notes
 
 
 def require_ready(problems: list[str]) -> None:

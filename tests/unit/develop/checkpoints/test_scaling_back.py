@@ -6,6 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from sim.develop.checkpoints.lending import scale_up
+from sim.errors import Refused
 
 _DATABASE = SimpleNamespace(
     id=SimpleNamespace(kind="StatefulSet"), namespace="shop", name="mysql", replicas=2, created_for=None
@@ -20,6 +21,14 @@ _DATABASE = SimpleNamespace(
 def test_a_workload_is_only_scaled_up(live, scaled_to):
     api = Mock(get=Mock(return_value=live))
 
-    assert scale_up(api, [_DATABASE]) == []
+    notes = scale_up(api, [_DATABASE])
 
     assert [call.args[-1]["spec"]["replicas"] for call in api.patch.call_args_list] == scaled_to
+    assert notes == [f"{_DATABASE.id} is scaled from 0 to {replicas}, as in its manifest." for replicas in scaled_to]
+
+
+def test_a_refusal_is_reported():
+    refused = Refused("The quota is exceeded.", "403")
+    api = Mock(get=Mock(return_value={"spec": {"replicas": 0}}), patch=Mock(side_effect=refused))
+
+    assert scale_up(api, [_DATABASE]) == [f"{_DATABASE.id} could not be scaled back to 2. The quota is exceeded."]
