@@ -46,10 +46,7 @@ def _finish_return(stack_id: str) -> None:
     if notes is None:  # the watchdog may have been a moment earlier; it has that lock alone until the data is back
         _await_lock(checkpoints.tests_lock(stack_id), stack_id, shared=True)
         return
-    for note in (
-        f"A test run or an exercise was killed. Stack {stack_id} has its data from before that again.",
-        *notes,
-    ):
+    for note in (f"A test run or an exercise was killed. Stack {stack_id} has its own data again.", *notes):
         say(wrapped(note, "note: ", "  "))
     context.meta[RETURNED] = stack_id
 

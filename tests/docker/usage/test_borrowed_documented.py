@@ -123,5 +123,5 @@ def test_sim_reset_returns_the_data_when_all_of_sim_was_killed(project: Data, be
         tests.kill()
     assert f"an exercise has not restored the data of stack {_STACK}" in " ".join(_run(*SIM, "ls").split())
     output = " ".join(_run(*SIM, "reset", "--stack", _STACK).split())
-    assert "has its data from before that again" in output, output
+    assert "has its own data again" in output, output
     assert project.read() == before

@@ -31,7 +31,7 @@ _SURVIVE_OUTAGE = (
 _PUBLISH_AGAIN = "Have it connect to its queue again after a failure, and answer with an error while it cannot publish."
 _EITHER_SIDE = (
     "Either {worker} takes jobs and finishes none, or {entries} answers with success and publishes none: their logs"
-    " tell which. Have it connect again after a connection error."
+    " tell which. Have that one connect again after a connection error."
 )
 
 
@@ -93,7 +93,7 @@ class Suspects:
         return job_processors[0] if workload in self.subjects.servers and len(job_processors) == 1 else workload
 
     def blame_for_standstill(self, balance: TurnBalance) -> Blame:
-        """A write that a queue has waits for a worker. One that no queue has may never have been published.
+        """Writes in a queue are waiting for a worker. Those in no queue may never have been published.
 
         The ``fix`` is empty where the rule's own applies.
         """
@@ -103,10 +103,9 @@ class Suspects:
             return Blame(worker, "")
         if self._programs() and not self._servers():
             return Blame(self.busiest_program(), _PUBLISH_AGAIN)
-        names = self.subjects.names
-        return Blame(
-            worker, _EITHER_SIDE.format(worker=names(workers) or "a worker", entries=names(self.journey.entries))
-        )
+        consumers = self.subjects.names(workers) or "a worker"
+        publishers = self.subjects.names(self.journey.entries)
+        return Blame(worker, _EITHER_SIDE.format(worker=consumers, entries=publishers))
 
     def busiest_program(self) -> str:
         """The one most likely to have held the writes; a server if no program was hit.
