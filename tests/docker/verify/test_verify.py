@@ -87,6 +87,8 @@ def test_each_defect_is_found_and_no_other(tmp_path: Path, drills: tuple[str, ..
         ("does-not-recover", "uploads", "rollout"),
         *(("single-point-of-failure", name, "") for name in ("sessions", "broker", "database", "mailer", "uploads")),
         ("service-too-slow", "orders", ""),
+        # Only the drill freeze shows that it has no liveness probe.
+        *(() if drills else [("hang-not-restarted", "orders", "orders")]),
     }
     assert named("PASS") >= {
         ("policies-in-force", "", ""),
