@@ -63,7 +63,10 @@ def resolve_stack_id(stack: str | None) -> str:
     known += developed_here() if known else tuple(filter(cluster_state.has_manifests, cluster_state.remembered()))
     if not known:
         raise BadInput("No stack is up.", next_step="sim up")
-    if len(known) > 1 or not state.remembered():
+    if not state.remembered():  # one cluster alone would have been meant
+        up = ", ".join(cluster_state.remembered())
+        raise BadInput(f"Several stacks or clusters are up: {up}.", next_step=f"--stack {known[-1]}")
+    if len(known) > 1:
         raise BadInput(f"Several stacks are up: {', '.join(known)}.", next_step=f"--stack {known[-1]}")
     return known[0]
 

@@ -99,9 +99,14 @@ def with_chart_values(fix: str, findings: Sequence[Result]) -> str:
         by_file.setdefault(value.file, {}).setdefault(value.purpose, []).append(setting)
     sentences = [fix]
     for file, by_purpose in by_file.items():
-        uses = "; ".join(f"{some(settings)} {purpose}" for purpose, settings in by_purpose.items())
+        uses = "; ".join(_use_of(some(settings), purpose) for purpose, settings in by_purpose.items())
         sentences.append(f"Chart values, in {file}: {uses}." if file else f"Chart values: {uses}.")
     return " ".join(filter(None, sentences))
+
+
+def _use_of(settings: str, purpose: str) -> str:
+    """A value that is named after the field that it sets needs no explanation."""
+    return settings if purpose == f"for {settings}" else f"{settings} {purpose}"
 
 
 def _fix_of_edit(edit: Edit, roots: Sequence[Result]) -> str:

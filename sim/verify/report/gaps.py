@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from enum import IntEnum
 
 from sim.report.groups import ResultGroup, alike, grouped
-from sim.result import Result
+from sim.result import Origin, Result
 from sim.support.wording import some
 from sim.verdict import Status
 from sim.verify.checks import rule_names
@@ -107,7 +107,7 @@ def _is_failed_start(result: Result) -> bool:
     """Whether its pods were seen to fail. A stand-in, or a resource without its operator, has no evidence."""
     if result.rule.name != rule_names.NOT_STARTED or result.status is Status.PASS or not result.subject:
         return False
-    return not result.not_checked or bool(result.evidence)
+    return bool(result.evidence) or not (result.not_checked or result.origin is Origin.STAND_IN)
 
 
 def _follows(result: Result, down: Collection[str]) -> bool:

@@ -85,6 +85,15 @@ def test_commands_for_stacks_say_what_to_use_on_a_cluster() -> None:
             resolve_stack_id(name)
 
 
+def test_a_cluster_that_makes_the_choice_ambiguous_is_named() -> None:
+    for name in ("kept", "running"):
+        cluster_state.saved_file(name).parent.mkdir(parents=True)
+        cluster_state.saved_file(name).touch()
+    cluster_state.saved_file("kept").with_name(cluster_state.APPLIED_FILE).touch()
+    with pytest.raises(BadInput, match=r"(?s)are up: kept, running\..*--stack kept"):
+        resolve_stack_id(None)
+
+
 def test_only_the_planned_servers_are_applied_with_all_that_belongs_to_none() -> None:
     def named(name: str, version: str = "v1") -> Object:
         return {"apiVersion": version, "metadata": {"name": name, "labels": {NAME: name}}}

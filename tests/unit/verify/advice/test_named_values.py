@@ -11,9 +11,11 @@ import pytest
 import yaml
 
 from sim.manifests.read import charts
-from sim.result import Step, StepRun
+from sim.result import ChartValue, Step, StepRun
 from sim.verify.checks.rules import rules_by_name
+from sim.verify.checks.starts.workloads import NOT_STARTED
 from sim.verify.fixes.named_values import named_values
+from sim.verify.report.cause_wording import with_chart_values
 from sim.verify.report.causes import advice_of, causes_of
 from sim.verify.saved.folder import judge_folder
 from sim.verify.sources import Sources
@@ -132,6 +134,12 @@ def test_the_values_of_a_subchart_begin_with_its_alias(is_packed):
         ("front.pdb.enabled", ""),
     ]
     assert _measured({}, "does-not-recover", "spec", "replicas", chart_name="shop") == ["front.size"]
+
+
+def test_a_value_that_is_named_after_its_field_is_said_once():
+    values = (ChartValue("resources", "for resources"), ChartValue("size", "for replicas"))
+    finding = replace(NOT_STARTED.failed("Deployment web", "It crashes."), chart_values=values)
+    assert with_chart_values("", [finding]) == "Chart values: resources; size for replicas."
 
 
 def test_the_advice_names_the_users_file_and_is_the_same_without_the_chart():

@@ -73,6 +73,12 @@ def test_a_stand_in_is_no_failed_start_and_counts_only_with_strict() -> None:
     assert "NOT TESTED Whether workloads start (api)" in screen(replace(report, strict=True))
 
 
+def test_a_stand_in_that_decides_the_verdict_is_no_failed_start() -> None:
+    stand_in = NOT_STARTED.unknown(API, "A stand-in ran.", origin=Origin.STAND_IN)
+    assert "UNKNOWN Whether workloads start (api)" in screen(report_of(stand_in))
+    assert "UNKNOWN api failed to start" in screen(report_of(SLOW_START))
+
+
 def test_a_screen_full_of_errors_still_names_what_is_undecided() -> None:
     errors = [crash(f"Pod p{number}") for number in range(40)]
     text = screen(report_of(*errors, SLOW_START, NO_JOURNEY, UNREAD, *WARNINGS))
