@@ -33,6 +33,12 @@ _STUCK_PROGRAM_TIMEOUT_S = 4.0
 _STUCK_WORKER_TIMEOUT_S = 10.0
 """A worker shows itself only when it next asks for work."""
 _POLL_S = 1.0
+_ANSWERS_IN_A_ROW = 20
+"""On a route that has failed. A pool may hold good connections beside dead ones, so one answer proves little."""
+_REPEATS_FOR_S = 3.0
+"""A slow program gives fewer answers."""
+_REPEAT_INTERVAL_S = 0.1
+"""Once a repeat has failed, since a rate limit may answer a burst with 503. It is the rate of a routine drill."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +55,19 @@ _FailingByProgram = dict[ObjectId, list[_FailingPod]]
 
 
 @dataclass(slots=True)
+class _Wait:
+    """For one program after one drill. ``waited_s`` leaves out the time that contention has cost."""
+
+    began_s: float
+    asked_s: float
+    waited_s: float = 0.0
+
+    def extend(self, now_s: float, patience: float) -> None:
+        self.waited_s += (now_s - self.asked_s) / patience
+        self.asked_s = now_s
+
+
+@dataclass(slots=True)
 class Reconnecting:
     """Waits for the programs after each drill. ``stuck``: those that have failed to reconnect before."""
 
@@ -59,6 +78,8 @@ class Reconnecting:
     still_failing: Collection[ObjectId] = ()
     """Those that not even a restart has helped after the latest drill."""
     _were_ready: Collection[tuple[str, int]] = ()
+    _have_failed: set[ServicePath] = field(default_factory=set)
+    _repeat_interval_s: float = 0.0
 
     def note_ready_pods(self) -> None:
         """Notes the Ready pods. Only these count as failing for not being Ready: one that starts later may be slow."""
@@ -72,11 +93,14 @@ class Reconnecting:
         workloads: Sequence[Workload],
         routes: Sequence[ServicePath],
         down: Collection[ObjectId],
+        have_failed: Iterable[ServicePath] = (),
     ) -> None:
         """Waits for each failing program, restarts those that stay so, and records those that work.
 
-        ``routes`` worked before the drill. What needs a workload that is still ``down`` has every right to fail.
+        ``routes`` worked before the drill, and some ``have_failed`` in it. What needs a workload that is still ``down``
+        has every right to fail.
         """
+        self._have_failed = set(have_failed)
         graph = {str(program_id): list(map(str, needed)) for program_id, needed in self.needs.items()}
         programs = [
             workload
@@ -85,12 +109,14 @@ class Reconnecting:
         ]
         failing = self._failing_pods(programs, routes)
         awaited: set[ObjectId] = set()
+        waits: dict[ObjectId, _Wait] = {}
         while first := _next_to_await(failing, awaited, graph):
-            began_s = recorder.clock.now_s()
-            stuck = self._await_recovery(first, routes)
-            self._restart_and_record(recorder, stuck, routes, recorder.clock.now_s() - began_s)
+            stuck = self._await_recovery(first, routes, waits)
+            self._restart_and_record(recorder, stuck, routes, waits)
             failing = self._failing_pods(programs, routes)
-            awaited.update(first)
+            # One that only seemed to have recovered gets the rest of its time.
+            relapsed = _in_the_same_run(_flattened(failing), first).keys() - stuck.keys()
+            awaited.update(first.keys() - relapsed)
         self.still_failing = failing.keys() & awaited
         for program in programs:
             works = program.id not in failing and self.platform.view.is_complete(program)
@@ -109,39 +135,68 @@ class Reconnecting:
             for program, pod in pods
             if not is_ready(pod) or uid_of(pod) in absent
         }
-        # In reverse, so that a pod's first failed request is the one that stays.
-        for workload, pod, route, answer in reversed(ask_pods(self.platform, pods, routes)):
-            if outcome_of_answer(answer) is Outcome.FAILED:
-                by_uid[uid_of(pod)] = _FailingPod(workload, pod, HttpOutcome(**answer_fields(route, answer)))
+        by_uid.update(self._failed_requests(pods, routes))
         return _by_program(by_uid.values())
 
-    def _await_recovery(self, failing: _FailingByProgram, routes: Sequence[ServicePath]) -> list[Sequence[_FailingPod]]:
-        """Waits for the failing pods, and returns those of each program that do not recover.
+    def _failed_requests(
+        self, pods: Sequence[tuple[Workload, Object]], routes: Sequence[ServicePath]
+    ) -> dict[str, _FailingPod]:
+        """Each pod's first failed request, by its uid. Those that answer are asked again on routes that have failed."""
+        clock = self.platform.recorder.clock
+        at_once = self._ask_once(pods, routes)
+        answering = [(workload, pod) for workload, pod in pods if uid_of(pod) not in at_once]
+        in_doubt = [route for route in routes if route in self._have_failed]
+        if not answering or not in_doubt:
+            return at_once
+        later: dict[str, _FailingPod] = {}
+        until_s = clock.now_s() + _REPEATS_FOR_S
+        # A failure does not end the repeats, so they use up stale connections that each fail once.
+        for _ in range(_ANSWERS_IN_A_ROW - 1):
+            clock.sleep_s(self._repeat_interval_s)
+            later = self._ask_once(answering, in_doubt) | later
+            if later:
+                self._repeat_interval_s = _REPEAT_INTERVAL_S
+            if clock.now_s() >= until_s:
+                break
+        return at_once | later
+
+    def _ask_once(
+        self, pods: Sequence[tuple[Workload, Object]], routes: Sequence[ServicePath]
+    ) -> dict[str, _FailingPod]:
+        by_uid: dict[str, _FailingPod] = {}
+        for workload, pod, route, answer in ask_pods(self.platform, pods, routes):
+            if outcome_of_answer(answer) is Outcome.FAILED:
+                by_uid.setdefault(uid_of(pod), _FailingPod(workload, pod, HttpOutcome(**answer_fields(route, answer))))
+                self._have_failed.add(route)
+        return by_uid
+
+    def _await_recovery(
+        self, failing: _FailingByProgram, routes: Sequence[ServicePath], waits: dict[ObjectId, _Wait]
+    ) -> _FailingByProgram:
+        """Waits for the failing pods, and returns those that do not recover. It continues the programs' ``waits``.
 
         They fail each time they are asked, in one run of their containers, for as long as they may.
         """
         clock = self.platform.recorder.clock
-        stuck: list[Sequence[_FailingPod]] = []
-        waited_s = 0.0
-        before_s = clock.now_s()
+        stuck: _FailingByProgram = {}
+        for program_id in failing:
+            waits.setdefault(program_id, _Wait(began_s=clock.now_s(), asked_s=clock.now_s()))
         if failing:
             self.platform.say(f"waiting until {next(iter(failing)).name} works again")
-        while failing:
-            programs = [failures[0].workload for failures in failing.values()]
+        while True:
+            for program_id, failures in failing.items():
+                if waits[program_id].waited_s >= self._allowed_s(failures[0]):
+                    stuck[program_id] = failures
+            failing = {program_id: failures for program_id, failures in failing.items() if program_id not in stuck}
+            if not failing:
+                return stuck
             clock.sleep_s(_POLL_S)
-            runs = {run_of(failure.pod) for failure in _flattened(failing)}
+            programs = [failures[0].workload for failures in failing.values()]
             failures_now = _flattened(self._failing_pods(programs, routes))
             patience = self._patience(failures_now)
-            waited_s += (clock.now_s() - before_s) / patience
-            before_s = clock.now_s()
-            still_failing = _by_program(failure for failure in failures_now if run_of(failure.pod) in runs)
-            failing = {}
-            for program_id, failures in still_failing.items():
-                if waited_s < self._allowed_s(failures[0]):
-                    failing[program_id] = failures
-                else:
-                    stuck.append(failures)
-        return stuck
+            for program_id in failing:
+                waits[program_id].extend(clock.now_s(), patience)
+            failing = _in_the_same_run(failures_now, failing)
 
     def _patience(self, failures: Sequence[_FailingPod]) -> float:
         """The factor by which contention stretches the wait. A program that sends an error is not short of CPU."""
@@ -156,14 +211,22 @@ class Reconnecting:
         return reconnect_timeout_s(workload, absent.notices_s if absent else 0.0)
 
     def _restart_and_record(
-        self, recorder: Recorder, stuck: Sequence[Sequence[_FailingPod]], routes: Sequence[ServicePath], after_s: float
+        self,
+        recorder: Recorder,
+        stuck: _FailingByProgram,
+        routes: Sequence[ServicePath],
+        waits: Mapping[ObjectId, _Wait],
     ) -> None:
         """Restarts the stuck pods, and records for each program whether that has helped.
 
         Nothing is restarted in the user's cluster, where sim touches only the pods that its plan names.
         """
-        events = {failures[0].workload.id: self._describe(failures, after_s) for failures in stuck}
-        restartable = [failures for failures in stuck if may_restart(self.platform, failures[0].workload)]
+        now_s = recorder.clock.now_s()
+        events = {
+            program_id: self._describe(failures, now_s - waits[program_id].began_s)
+            for program_id, failures in stuck.items()
+        }
+        restartable = [failures for failures in stuck.values() if may_restart(self.platform, failures[0].workload)]
         restarted = {failures[0].workload.id for failures in restartable}
         healed = self._restart(restartable, routes)
         for program_id, event in events.items():
@@ -175,8 +238,8 @@ class Reconnecting:
         """Deletes the stuck pods, and returns the programs that work with their new ones."""
         programs = [failures[0].workload for failures in stuck]
         ready = replace_pods(self.platform, programs, [failure.pod for failures in stuck for failure in failures])
-        still_stuck = self._await_recovery(self._failing_pods(ready, routes), routes)
-        return {program.id for program in ready} - {failures[0].workload.id for failures in still_stuck}
+        still_stuck = self._await_recovery(self._failing_pods(ready, routes), routes, waits={})
+        return {program.id for program in ready} - still_stuck.keys()
 
     def _describe(self, failing: Sequence[_FailingPod], after_s: float) -> Stuck:
         """One program's failing pods, before a restart takes their logs away."""
@@ -232,6 +295,12 @@ def _by_program(failures: Iterable[_FailingPod]) -> _FailingByProgram:
 
 def _flattened(failing: _FailingByProgram) -> list[_FailingPod]:
     return [failure for failures in failing.values() for failure in failures]
+
+
+def _in_the_same_run(failures: Iterable[_FailingPod], earlier: _FailingByProgram) -> _FailingByProgram:
+    """The failures of pods that failed ``earlier``, and whose containers have not restarted since."""
+    runs = {run_of(failure.pod) for failure in _flattened(earlier)}
+    return _by_program(failure for failure in failures if run_of(failure.pod) in runs)
 
 
 def _all_needs(program_id: ObjectId, graph: Mapping[str, list[str]]) -> set[str]:

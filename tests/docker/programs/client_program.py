@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import http.server
+import itertools
 import os
 import signal
 import socket
@@ -15,6 +16,7 @@ from contextlib import suppress
 DEFECTS = os.environ.get("DEFECTS", "").split()
 _KEPT: list[socket.socket] = []
 _LOCK = threading.Lock()
+_REQUESTS = itertools.count()
 _STARTED_S = time.monotonic()
 _MONGO_PING = struct.pack("<5ibi", 51, 1, 0, 2013, 0, 0, 30) + b"\x10ping\0\1\0\0\0\2$db\0\6\0\0\0admin\0\0"
 """MongoDB sends no greeting. This is an OP_MSG with ``{ping: 1, $db: "admin"}``."""
@@ -41,7 +43,7 @@ def wait_for_redis() -> None:
 def work() -> None:
     if "stalls-at-first" in DEFECTS and time.monotonic() - _STARTED_S < 8:
         time.sleep(12)
-    if _KEPT:
+    if _KEPT and not ("pool-of-three" in DEFECTS and next(_REQUESTS) % 3):
         with _LOCK:
             ask("PING", _KEPT[0])
     elif "REDIS_HOST" in os.environ:

@@ -115,3 +115,14 @@ def test_a_cache_that_loses_its_keys_with_its_pod_is_still_taken_away(tmp_path: 
 
     assert found["writes-lost", "cache"] != "PASS"
     assert (found["liveness-cascades", "probing"], found["liveness-cascades", "healthy"]) == ("error", "PASS")
+
+
+def test_one_dead_connection_among_good_ones_is_found(tmp_path: Path) -> None:
+    programs = [
+        *web("pooled", "connects-once pool-of-three", READY, uses=REDIS),
+        *web("healthy", "", READY, uses=REDIS),
+    ]
+
+    found = _verify(tmp_path, "outage,delete", [*redis(), *programs])
+
+    assert (found["does-not-reconnect", "pooled"], found["does-not-reconnect", "healthy"]) == ("error", "PASS")

@@ -282,6 +282,9 @@ class Requests:
     def working(self) -> list[ServicePath]:
         return [route for route in self.routes if 0 < self.answered[route] == self.good[route]]
 
+    def failed(self) -> list[ServicePath]:
+        return [route for route in self.routes if self.good[route] < self.answered[route]]
+
 
 @contextmanager
 def requesting(

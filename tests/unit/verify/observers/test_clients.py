@@ -3,20 +3,22 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from itertools import chain, cycle, repeat
 from typing import Any
 
 import pytest
 
 from sim.cluster.probing.http_clients import HttpClient, RequestOutcome
 from sim.cluster.resources import EVENTS, PODS
-from sim.history import Outcome, only
+from sim.history import Observation, Outcome, only
 from sim.verify.drills.drill import Attempt
 from sim.verify.drills.faults import cold_start, hang, outage
 from sim.verify.drills.plan import plan
 from sim.verify.drills.survey import Survey
 from sim.verify.dry_run import request_lines
 from sim.verify.events import operations as ops
+from sim.verify.events.clients import Stuck, WorksAgain
 from sim.verify.observers.clients import needs_of
 from sim.verify.observers.http import http_requests as requesting
 from sim.verify.observers.http.request_paths import routes_of, unusable_urls
@@ -121,6 +123,59 @@ def test_only_the_program_that_stays_broken_is_restarted_and_not_its_clients(
         expected == [Outcome.OK]
     )
     assert sample.time.at_s < 70
+
+
+@pytest.mark.parametrize(
+    ("statuses", "is_stuck"),
+    [
+        pytest.param(cycle([200, 500]), True, id="every second connection is dead"),
+        pytest.param(cycle([200] * 9 + [500]), True, id="one of ten is dead"),
+        pytest.param(cycle([500] + [200] * 25), True, id="it relapses after each good series"),
+        pytest.param(chain([200, 500] * 100, repeat(200)), False, id="each stale connection fails once"),
+        pytest.param(chain([500], [200] * 20, [500], repeat(200)), False, id="it relapses once"),
+        pytest.param(repeat(200), False, id="it has recovered"),
+    ],
+)
+def test_one_good_answer_is_no_recovery(
+    monkeypatch: pytest.MonkeyPatch, statuses: Iterator[int], is_stuck: bool
+) -> None:
+    history = _await_api(monkeypatch, Sample(shared=True), statuses)
+    assert [stuck.after_s for stuck in Stuck.all_in(history)] == [pytest.approx(63, abs=3)] * is_stuck
+    assert is_stuck or WorksAgain.all_in(history)
+
+
+def test_a_rate_limit_is_not_taken_for_dead_connections(monkeypatch: pytest.MonkeyPatch) -> None:
+    sample = Sample(shared=True)
+
+    def limited() -> Iterator[int]:
+        """Accepts 15 requests in any second."""
+        accepted_s: list[float] = []
+        while True:
+            accepted_s = [at_s for at_s in accepted_s if sample.time.at_s - at_s < 1]
+            if len(accepted_s) < 15:
+                accepted_s.append(sample.time.at_s)
+                yield 200
+            else:
+                yield 503
+
+    history = _await_api(monkeypatch, sample, limited())
+    assert WorksAgain.all_in(history)
+    assert not Stuck.all_in(history)
+
+
+def _await_api(monkeypatch: pytest.MonkeyPatch, sample: Sample, statuses: Iterator[int]) -> Sequence[Observation]:
+    """Returns the history of waiting for a pod that answers with these statuses, after a drill in which it failed."""
+    platform = sample.run(API, service("api", 80))
+    sample.put(PODS, pod_of(API, 0, containerStatuses=[_RUNNING]))
+
+    def answers(_relay: object, clients: Sequence[HttpClient], _clock: object) -> list[RequestOutcome]:
+        return [RequestOutcome(0, 0, 0.0, 0.0, next(statuses), "", kept_alive=False, retried=False) for _ in clients]
+
+    monkeypatch.setattr(requesting, "all_answers", answers)
+    routes = routes_of(platform.inventory, platform.workloads, LiveOptions())
+    reconnecting = Reconnecting(platform, needs_of(platform))
+    reconnecting.await_programs(platform.recorder, platform.workloads, routes, (), have_failed=routes)
+    return platform.recorder.history
 
 
 @pytest.mark.parametrize(("failure", "for_s", "waits_s"), [("refused", 1, 1), ("refused", 99, 10), ("timeout", 99, 0)])
