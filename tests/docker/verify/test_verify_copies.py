@@ -81,7 +81,7 @@ def test_two_copies_share_the_drills(tmp_path: Path) -> None:
 
 
 def test_a_copy_whose_nodes_die_gives_its_drills_to_the_other(tmp_path: Path) -> None:
-    with _on_two_copies(tmp_path, "[4/") as run:
+    with _on_two_copies(tmp_path, "drill 5 of 7") as run:
         connect().api.kill(labels.container_name(_clusters(tmp_path)[1], "node-1"))
         report = json.loads(run.communicate()[0])
 
@@ -93,7 +93,7 @@ def test_a_copy_whose_nodes_die_gives_its_drills_to_the_other(tmp_path: Path) ->
 
 @pytest.mark.parametrize(
     ("ending", "until", "exit_code"),
-    [(signal.SIGINT, "", 130), (signal.SIGINT, "[4/", 130), (signal.SIGKILL, "[1/", -9)],
+    [(signal.SIGINT, "", 130), (signal.SIGINT, "drill 5 of 7", 130), (signal.SIGKILL, "drill 2 of 7", -9)],
     ids=["Ctrl-C while a copy starts", "Ctrl-C in the drills", "kill -9"],
 )
 def test_no_copy_is_left_behind(tmp_path: Path, ending: int, until: str, exit_code: int) -> None:
