@@ -190,8 +190,8 @@ def test_a_server_that_cannot_start_on_what_is_left_is_an_error_and_gets_its_fil
 def test_no_loop_device_outlives_a_verification_that_gets_a_signal(tmp_path, sent):
     before = _loop_devices()
     with subprocess.Popen(_verify(tmp_path, ["redis"], "power-loss"), stderr=subprocess.PIPE, text=True) as process:
-        assert any("restarting on a disk" in line for line in process.stderr), "it ended before its drill"
-        assert _loop_devices() - before
+        assert any("power lost: " in line for line in process.stderr), "it ended before its drill"
+        assert poll(lambda: bool(_loop_devices() - before), SystemClock(), deadline_s=DEADLINE_S)
         process.send_signal(sent)
         assert "Traceback" not in process.stderr.read()
     assert _are_gone(before)
