@@ -56,15 +56,10 @@ _FailingByProgram = dict[ObjectId, list[_FailingPod]]
 
 @dataclass(slots=True)
 class _Wait:
-    """For one program after one drill. ``waited_s`` leaves out the time that contention has cost."""
+    """For one program after one drill. ``waited_s`` leaves out contention, and the waits for other programs."""
 
     began_s: float
-    asked_s: float
     waited_s: float = 0.0
-
-    def extend(self, now_s: float, patience: float) -> None:
-        self.waited_s += (now_s - self.asked_s) / patience
-        self.asked_s = now_s
 
 
 @dataclass(slots=True)
@@ -179,8 +174,9 @@ class Reconnecting:
         """
         clock = self.platform.recorder.clock
         stuck: _FailingByProgram = {}
+        before_s = clock.now_s()
         for program_id in failing:
-            waits.setdefault(program_id, _Wait(began_s=clock.now_s(), asked_s=clock.now_s()))
+            waits.setdefault(program_id, _Wait(began_s=before_s))
         if failing:
             self.platform.say(f"waiting until {next(iter(failing)).name} works again")
         while True:
@@ -193,9 +189,10 @@ class Reconnecting:
             clock.sleep_s(_POLL_S)
             programs = [failures[0].workload for failures in failing.values()]
             failures_now = _flattened(self._failing_pods(programs, routes))
-            patience = self._patience(failures_now)
+            passed_s = (clock.now_s() - before_s) / self._patience(failures_now)
+            before_s = clock.now_s()
             for program_id in failing:
-                waits[program_id].extend(clock.now_s(), patience)
+                waits[program_id].waited_s += passed_s
             failing = _in_the_same_run(failures_now, failing)
 
     def _patience(self, failures: Sequence[_FailingPod]) -> float:

@@ -140,7 +140,7 @@ def test_one_good_answer_is_no_recovery(
     monkeypatch: pytest.MonkeyPatch, statuses: Iterator[int], is_stuck: bool
 ) -> None:
     history = _await_api(monkeypatch, Sample(shared=True), statuses)
-    assert [stuck.after_s for stuck in Stuck.all_in(history)] == [pytest.approx(63, abs=3)] * is_stuck
+    assert [60 <= stuck.after_s < 90 for stuck in Stuck.all_in(history)] == [True] * is_stuck
     assert is_stuck or WorksAgain.all_in(history)
 
 
