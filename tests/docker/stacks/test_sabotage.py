@@ -14,7 +14,7 @@ import pytest
 
 from sim.documented.containers.stack import DocumentedStack
 from sim.documented.servers.object_store.setup import public_read
-from sim.errors import EXIT_PASS, EXIT_PLATFORM_FAILED
+from sim.errors import EXIT_PLATFORM_FAILED, EXIT_UNKNOWN
 from tests.docker.kept import SIM, kept_stack
 
 STACK = "sabotage"
@@ -153,11 +153,11 @@ _BROKEN: dict[str, tuple[Breakage, str, str]] = {
 
 
 def test_nothing_fails_before_anything_is_broken(stack: DocumentedStack, tmp_path: Path) -> None:
-    """The stack was started with ``--only``: what is there is judged, and the rest is left out."""
+    """The stack was started with ``--only``: what is there is judged. The rest was named, so there is no PASS."""
     scenarios = [scenario for _, scenario, _ in _BROKEN.values()]
     code, record = _run(tmp_path, *scenarios, "conformance/servers-running", "platform/orders", "contract/orders")
     assert [row["reason"] for row in record["scenarios"] if row["verdict"] != "PASS"] == []
-    assert (code, len(record["scenarios"]), record["stack"]) == (EXIT_PASS, len(scenarios) + 1, stack.id)
+    assert (code, len(record["scenarios"]), record["stack"]) == (EXIT_UNKNOWN, len(scenarios) + 1, stack.id)
     assert {row["name"] for row in record["left_out"]} == {"platform/orders", "contract/orders"}
 
 
