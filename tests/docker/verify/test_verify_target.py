@@ -36,7 +36,7 @@ def test_replaced_pods_count_once_and_every_question_passes(tmp_path: Path) -> N
     new += [workload("shop/agent", cpu="300m", kind="DaemonSet", host_port=9100), hpa("shop/web", 3, 6)]
     results = placed(tmp_path, [*new, workload("shop/migrate", kind="Job")], [*_THREE_NODES, *old])
     assert having("PASS", results) == results.keys()
-    assert len(results) == 11
+    assert len(results) == 12  # one for each rule of the target
     page = (tmp_path / "reports/verify/latest/index.html").read_text()
     assert page.count('class="pod own"><title>Deployment shop/web<') == 2 * 3
     assert "The target target.json was saved" in page
