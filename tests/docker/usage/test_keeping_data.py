@@ -162,11 +162,11 @@ class Developer:
 
 
 _STEPS = [name for name in vars(Developer) if not name.startswith("_")]
+# Each takes over twenty minutes on a stack of its own, so they need not share a part.
+_LONG_SEQUENCES = [pytest.param(seed, 20, marks=pytest.mark.xdist_group(f"keeping-{seed}")) for seed in range(1, 6)]
 
 
-@pytest.mark.parametrize(
-    ("seed", "steps"), [pytest.param(8, 4, marks=pytest.mark.gate), *((seed, 20) for seed in range(1, 6))]
-)
+@pytest.mark.parametrize(("seed", "steps"), [pytest.param(8, 4, marks=pytest.mark.gate), *_LONG_SEQUENCES])
 def test_no_acknowledged_write_is_lost(seed, steps, tmp_path, monkeypatch):
     skip_without_cluster()
     stack = f"keeping-{seed}"
