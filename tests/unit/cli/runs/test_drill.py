@@ -229,8 +229,10 @@ def test_a_drill_strikes_the_chosen_server_for_the_chosen_time(sim: Program, arg
     done = sim("drill", *arguments, "--for", "70s", "--seed", "1", "--runtime", "fake", "--report", str(tmp_path))
     assert done.returncode == 0, done.stdout + done.stderr
     history = read_history(tmp_path / "latest/history.jsonl")
-    injected, healed = (o.t_s for o in history if o.op == "fault" and o.target == struck)
-    assert healed - injected == pytest.approx(70, abs=2)
+    injected, healed = (o for o in history if o.op == "fault" and o.target == struck)
+    # The time counts from the fault's effect, which comes later on a busy machine.
+    effect_s = injected.t_s + injected.detail["effect_after_s"]
+    assert healed.t_s - effect_s == pytest.approx(70, abs=2)
     assert sim("judge", str(tmp_path / "latest")).returncode == 0
     record = read_record(tmp_path / "latest/record.json")
     assert rerun_command(record, record.scenarios[0]) == f"sim drill {' '.join(arguments)} --for 70s --seed 1"
