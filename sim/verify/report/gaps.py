@@ -107,7 +107,8 @@ def _is_failed_start(result: Result) -> bool:
     """Whether its pods were seen to fail. A stand-in, or a resource without its operator, has no evidence."""
     if result.rule.name != rule_names.NOT_STARTED or result.status is Status.PASS or not result.subject:
         return False
-    return bool(result.evidence) or not (result.not_checked or result.origin is Origin.STAND_IN)
+    was_not_tried = bool(result.not_checked) or result.origin is Origin.STAND_IN
+    return bool(result.evidence) or not was_not_tried
 
 
 def _follows(result: Result, down: Collection[str]) -> bool:

@@ -43,7 +43,8 @@ def wait_for_redis() -> None:
 def work() -> None:
     if "stalls-at-first" in DEFECTS and time.monotonic() - _STARTED_S < 8:
         time.sleep(12)
-    if _KEPT and not ("pool-of-three" in DEFECTS and next(_REQUESTS) % 3):
+    gets_a_new_connection = "pool-of-three" in DEFECTS and next(_REQUESTS) % 3 != 0
+    if _KEPT and not gets_a_new_connection:
         with _LOCK:
             ask("PING", _KEPT[0])
     elif "REDIS_HOST" in os.environ:

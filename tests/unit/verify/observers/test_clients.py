@@ -126,22 +126,22 @@ def test_only_the_program_that_stays_broken_is_restarted_and_not_its_clients(
 
 
 @pytest.mark.parametrize(
-    ("statuses", "is_stuck"),
+    ("statuses", "stuck_after_s"),
     [
-        pytest.param(cycle([200, 500]), True, id="every second connection is dead"),
-        pytest.param(cycle([200] * 9 + [500]), True, id="one of ten is dead"),
-        pytest.param(cycle([500] + [200] * 25), True, id="it relapses after each good series"),
-        pytest.param(chain([200, 500] * 100, repeat(200)), False, id="each stale connection fails once"),
-        pytest.param(chain([500], [200] * 20, [500], repeat(200)), False, id="it relapses once"),
-        pytest.param(repeat(200), False, id="it has recovered"),
+        pytest.param(cycle([200, 500]), [63], id="every second connection is dead"),
+        pytest.param(cycle([200] * 9 + [500]), [63], id="one of ten is dead"),
+        pytest.param(cycle([500] + [200] * 25), [75], id="it relapses after each good series"),
+        pytest.param(chain([200, 500] * 100, repeat(200)), [], id="each stale connection fails once"),
+        pytest.param(chain([500], [200] * 20, [500], repeat(200)), [], id="it relapses once"),
+        pytest.param(repeat(200), [], id="it has recovered"),
     ],
 )
 def test_one_good_answer_is_no_recovery(
-    monkeypatch: pytest.MonkeyPatch, statuses: Iterator[int], is_stuck: bool
+    monkeypatch: pytest.MonkeyPatch, statuses: Iterator[int], stuck_after_s: list[float]
 ) -> None:
     history = _await_api(monkeypatch, Sample(shared=True), statuses)
-    assert [60 <= stuck.after_s < 90 for stuck in Stuck.all_in(history)] == [True] * is_stuck
-    assert is_stuck or WorksAgain.all_in(history)
+    assert [stuck.after_s for stuck in Stuck.all_in(history)] == pytest.approx(stuck_after_s, abs=3)
+    assert stuck_after_s or WorksAgain.all_in(history)
 
 
 def test_a_rate_limit_is_not_taken_for_dead_connections(monkeypatch: pytest.MonkeyPatch) -> None:
