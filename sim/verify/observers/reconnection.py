@@ -20,7 +20,7 @@ from sim.verify.cluster.shared_nodes import NodeUse
 from sim.verify.events.clients import Stuck, WorksAgain
 from sim.verify.events.common import HttpOutcome
 from sim.verify.observers.duties import AbsentPod
-from sim.verify.observers.http.http_requests import answer_fields, ask_pods, outcome_of_answer
+from sim.verify.observers.http.answer_streaks import AnswerStreaks
 from sim.verify.observers.http.request_paths import ServicePath
 from sim.verify.observers.workers import Workers
 
@@ -33,12 +33,6 @@ _STUCK_PROGRAM_TIMEOUT_S = 4.0
 _STUCK_WORKER_TIMEOUT_S = 10.0
 """A worker shows itself only when it next asks for work."""
 _POLL_S = 1.0
-_ANSWERS_IN_A_ROW = 20
-"""On a route that has failed. A pool may hold good connections beside dead ones, so one answer proves little."""
-_REPEATS_FOR_S = 3.0
-"""A slow program gives fewer answers."""
-_REPEAT_INTERVAL_S = 0.1
-"""Once a repeat has failed, since a rate limit may answer a burst with 503. It is the rate of a routine drill."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +43,8 @@ class _FailingPod:
     pod: Object
     answer: HttpOutcome | None
     absent: AbsentPod | None = None
+    may_have_recovered: bool = False
+    """It has answered well since that ``answer``, but not yet often enough."""
 
 
 _FailingByProgram = dict[ObjectId, list[_FailingPod]]
@@ -60,6 +56,12 @@ class _Wait:
 
     began_s: float
     waited_s: float = 0.0
+    was_renewed: bool = False
+
+    def renew_once(self) -> None:
+        """For a pod that has restarted. One that keeps restarting must not prolong the wait for ever."""
+        if not self.was_renewed:
+            self.waited_s, self.was_renewed = 0.0, True
 
 
 @dataclass(slots=True)
@@ -73,8 +75,7 @@ class Reconnecting:
     still_failing: Collection[ObjectId] = ()
     """Those that not even a restart has helped after the latest drill."""
     _were_ready: Collection[tuple[str, int]] = ()
-    _have_failed: set[ServicePath] = field(default_factory=set)
-    _repeat_interval_s: float = 0.0
+    _streaks: AnswerStreaks = field(init=False)
 
     def note_ready_pods(self) -> None:
         """Notes the Ready pods. Only these count as failing for not being Ready: one that starts later may be slow."""
@@ -95,7 +96,7 @@ class Reconnecting:
         ``routes`` worked before the drill, and some ``have_failed`` in it. What needs a workload that is still ``down``
         has every right to fail.
         """
-        self._have_failed = set(have_failed)
+        self._streaks = AnswerStreaks(self.platform, have_failed)
         graph = {str(program_id): list(map(str, needed)) for program_id, needed in self.needs.items()}
         programs = [
             workload
@@ -110,7 +111,9 @@ class Reconnecting:
             self._restart_and_record(recorder, stuck, routes, waits)
             failing = self._failing_pods(programs, routes)
             # One that only seemed to have recovered gets the rest of its time.
-            relapsed = _in_the_same_run(_flattened(failing), first).keys() - stuck.keys()
+            relapsed = (first.keys() & failing.keys()) - stuck.keys()
+            for program_id in relapsed - _in_the_same_run(_flattened(failing), first).keys():
+                waits[program_id].renew_once()
             awaited.update(first.keys() - relapsed)
         self.still_failing = failing.keys() & awaited
         for program in programs:
@@ -130,47 +133,17 @@ class Reconnecting:
             for program, pod in pods
             if not is_ready(pod) or uid_of(pod) in absent
         }
-        by_uid.update(self._failed_requests(pods, routes))
+        for program, pod, streak in self._streaks.poll(pods, routes):
+            if not streak.answers or uid_of(pod) not in by_uid:
+                by_uid[uid_of(pod)] = _FailingPod(program, pod, streak.failure, may_have_recovered=streak.answers > 0)
         return _by_program(by_uid.values())
-
-    def _failed_requests(
-        self, pods: Sequence[tuple[Workload, Object]], routes: Sequence[ServicePath]
-    ) -> dict[str, _FailingPod]:
-        """Each pod's first failed request, by its uid. Those that answer are asked again on routes that have failed."""
-        clock = self.platform.recorder.clock
-        at_once = self._ask_once(pods, routes)
-        answering = [(workload, pod) for workload, pod in pods if uid_of(pod) not in at_once]
-        in_doubt = [route for route in routes if route in self._have_failed]
-        if not answering or not in_doubt:
-            return at_once
-        later: dict[str, _FailingPod] = {}
-        until_s = clock.now_s() + _REPEATS_FOR_S
-        # A failure does not end the repeats, so they use up stale connections that each fail once.
-        for _ in range(_ANSWERS_IN_A_ROW - 1):
-            clock.sleep_s(self._repeat_interval_s)
-            later = self._ask_once(answering, in_doubt) | later
-            if later:
-                self._repeat_interval_s = _REPEAT_INTERVAL_S
-            if clock.now_s() >= until_s:
-                break
-        return at_once | later
-
-    def _ask_once(
-        self, pods: Sequence[tuple[Workload, Object]], routes: Sequence[ServicePath]
-    ) -> dict[str, _FailingPod]:
-        by_uid: dict[str, _FailingPod] = {}
-        for workload, pod, route, answer in ask_pods(self.platform, pods, routes):
-            if outcome_of_answer(answer) is Outcome.FAILED:
-                by_uid.setdefault(uid_of(pod), _FailingPod(workload, pod, HttpOutcome(**answer_fields(route, answer))))
-                self._have_failed.add(route)
-        return by_uid
 
     def _await_recovery(
         self, failing: _FailingByProgram, routes: Sequence[ServicePath], waits: dict[ObjectId, _Wait]
     ) -> _FailingByProgram:
         """Waits for the failing pods, and returns those that do not recover. It continues the programs' ``waits``.
 
-        They fail each time they are asked, in one run of their containers, for as long as they may.
+        They go on failing, in one run of their containers, for as long as they may.
         """
         clock = self.platform.recorder.clock
         stuck: _FailingByProgram = {}
@@ -181,7 +154,8 @@ class Reconnecting:
             self.platform.say(f"waiting until {next(iter(failing)).name} works again")
         while True:
             for program_id, failures in failing.items():
-                if waits[program_id].waited_s >= self._allowed_s(failures[0]):
+                is_overdue = waits[program_id].waited_s >= self._allowed_s(failures[0])
+                if is_overdue and not all(failure.may_have_recovered for failure in failures):
                     stuck[program_id] = failures
             failing = {program_id: failures for program_id, failures in failing.items() if program_id not in stuck}
             if not failing:

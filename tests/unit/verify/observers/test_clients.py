@@ -128,10 +128,10 @@ def test_only_the_program_that_stays_broken_is_restarted_and_not_its_clients(
 @pytest.mark.parametrize(
     ("statuses", "stuck_after_s"),
     [
-        pytest.param(cycle([200, 500]), [63], id="every second connection is dead"),
-        pytest.param(cycle([200] * 9 + [500]), [63], id="one of ten is dead"),
-        pytest.param(cycle([500] + [200] * 25), [75], id="it relapses after each good series"),
-        pytest.param(chain([200, 500] * 100, repeat(200)), [], id="each stale connection fails once"),
+        pytest.param(cycle([200, 500]), [60], id="every second connection is dead"),
+        pytest.param(cycle([200] * 9 + [500]), [62], id="one of ten is dead"),
+        pytest.param(cycle([500] + [200] * 20), [63], id="it relapses after each good series"),
+        pytest.param(chain([200, 500] * 50, repeat(200)), [], id="each stale connection fails once"),
         pytest.param(chain([500], [200] * 20, [500], repeat(200)), [], id="it relapses once"),
         pytest.param(repeat(200), [], id="it has recovered"),
     ],
@@ -144,23 +144,47 @@ def test_one_good_answer_is_no_recovery(
     assert stuck_after_s or WorksAgain.all_in(history)
 
 
-def test_a_rate_limit_is_not_taken_for_dead_connections(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(("per_s", "at_once"), [(15, 15), (5, 30), (5, 5), (2, 2)])
+def test_a_rate_limit_is_not_taken_for_dead_connections(monkeypatch, per_s, at_once):
     sample = Sample(shared=True)
 
-    def limited() -> Iterator[int]:
-        """Accepts 15 requests in any second."""
-        accepted_s: list[float] = []
+    def token_bucket() -> Iterator[int]:
+        tokens, filled_s = at_once, sample.time.at_s
         while True:
-            accepted_s = [at_s for at_s in accepted_s if sample.time.at_s - at_s < 1]
-            if len(accepted_s) < 15:
-                accepted_s.append(sample.time.at_s)
+            tokens = min(at_once, tokens + per_s * (sample.time.at_s - filled_s))
+            filled_s = sample.time.at_s
+            if tokens >= 1:
+                tokens -= 1
                 yield 200
             else:
                 yield 503
 
-    history = _await_api(monkeypatch, sample, limited())
+    history = _await_api(monkeypatch, sample, token_bucket())
     assert WorksAgain.all_in(history)
     assert not Stuck.all_in(history)
+
+
+@pytest.mark.parametrize(
+    ("restarts_every_s", "heals_s", "stuck_after_s"),
+    [
+        pytest.param(50, 90, [], id="it starts slowly after its restart"),
+        pytest.param(70, 999, [60], id="it does not restart in time"),
+        pytest.param(55, 999, [115], id="it fails in its new run too"),
+        pytest.param(10, 999, [70], id="it keeps restarting"),
+    ],
+)
+def test_a_pod_that_restarts_during_the_wait_is_still_judged(monkeypatch, restarts_every_s, heals_s, stuck_after_s):
+    sample = Sample(shared=True)
+
+    def restarting() -> Iterator[int]:
+        while True:
+            restarts = int(sample.time.at_s // restarts_every_s)
+            sample.put(PODS, pod_of(API, 0, containerStatuses=[_RUNNING | {"restartCount": restarts}]))
+            yield 200 if sample.time.at_s >= heals_s else 500
+
+    history = _await_api(monkeypatch, sample, restarting())
+    assert [stuck.after_s for stuck in Stuck.all_in(history)] == pytest.approx(stuck_after_s, abs=3)
+    assert bool(WorksAgain.all_in(history)) == (not stuck_after_s)
 
 
 def _await_api(monkeypatch: pytest.MonkeyPatch, sample: Sample, statuses: Iterator[int]) -> Sequence[Observation]:
