@@ -120,7 +120,7 @@ class Watch:
     def await_programs(self, running: Sequence[Workload], down: Collection[ObjectId]) -> None:
         if not self.hit:
             return
-        self.reconnecting.await_programs(self.turn.recorder, running, self.working, down, self.requests.failed())
+        self.reconnecting.await_programs(self.turn.recorder, running, self.working, down, self.requests.failures)
         for observer in self.observers:
             observer.after_fault(self.turn, down)
 

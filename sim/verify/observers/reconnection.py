@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -89,14 +90,14 @@ class Reconnecting:
         workloads: Sequence[Workload],
         routes: Sequence[ServicePath],
         down: Collection[ObjectId],
-        have_failed: Iterable[ServicePath] = (),
+        failed_requests: Counter[ServicePath],
     ) -> None:
         """Waits for each failing program, restarts those that stay so, and records those that work.
 
-        ``routes`` worked before the drill, and some ``have_failed`` in it. What needs a workload that is still ``down``
-        has every right to fail.
+        ``routes`` worked before the drill, whose clients go on counting their ``failed_requests``. What needs a
+        workload that is still ``down`` has every right to fail.
         """
-        self._streaks = AnswerStreaks(self.platform, have_failed)
+        self._streaks = AnswerStreaks(self.platform, failed_requests)
         graph = {str(program_id): list(map(str, needed)) for program_id, needed in self.needs.items()}
         programs = [
             workload

@@ -5,8 +5,8 @@ A pool may hold good connections beside dead ones, so one answer proves little o
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from sim.cluster.inspection.pod_status import run_of
@@ -41,16 +41,19 @@ class Streak:
 
 
 class AnswerStreaks:
-    """The pods' streaks after one drill, in which some routes ``have_failed``."""
+    """The pods' streaks after one drill, whose clients go on counting their ``failed_requests``."""
 
-    def __init__(self, platform: Deployed, have_failed: Iterable[ServicePath] = ()) -> None:
+    def __init__(self, platform: Deployed, failed_requests: Counter[ServicePath]) -> None:
         self._platform = platform
-        self._have_failed = set(have_failed)
+        self._failed_requests = failed_requests
+        self._failed_at_last_poll = failed_requests.copy()
+        self._have_failed = set(self._failed_at_last_poll)
         self._streaks: defaultdict[tuple[str, int], Streak] = defaultdict(Streak)
 
     def poll(self, pods: _Pods, routes: Sequence[ServicePath]) -> list[tuple[Workload, Object, Streak]]:
         """Asks the pods, and returns those that have failed and have no complete streak since. Raises RigError."""
         self._ask_once(pods, routes)
+        self._count_clients_failures(pods, routes)
         in_doubt = [route for route in routes if route in self._have_failed]
         promising = []
         for workload, pod in pods:
@@ -64,6 +67,20 @@ class AnswerStreaks:
         return [
             (workload, pod, streak) for workload, pod, streak in streaks if streak.failure and not streak.is_complete
         ]
+
+    def _count_clients_failures(self, pods: _Pods, routes: Sequence[ServicePath]) -> None:
+        """Ends the slow streaks on routes that still fail the drill's clients.
+
+        Steady polls between steady clients may always get the same connection of a pool, and never the dead one.
+        """
+        failed_by_now = self._failed_requests.copy()
+        still_failing = [route for route in routes if failed_by_now[route] > self._failed_at_last_poll[route]]
+        self._failed_at_last_poll = failed_by_now
+        for workload, pod in pods:
+            streak = self._of(pod)
+            is_slow = streak.bursts >= _MAX_BURSTS and not streak.is_complete
+            if is_slow and any(route.leads_to(workload) for route in still_failing):
+                streak.answers = 0
 
     def _burst(self, pods: _Pods, routes: Sequence[ServicePath]) -> None:
         """Asks for a whole streak at once. A failure does not end it, so it uses up connections that each fail once."""

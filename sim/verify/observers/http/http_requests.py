@@ -259,11 +259,11 @@ def ask_pods(
 
 @dataclass(slots=True)
 class Requests:
-    """How often each route was answered so far, and how often well."""
+    """How often each route was answered so far, and how often it has failed."""
 
     routes: Sequence[ServicePath]
     answered: Counter[ServicePath] = field(default_factory=Counter)
-    good: Counter[ServicePath] = field(default_factory=Counter)
+    failures: Counter[ServicePath] = field(default_factory=Counter)
     failed_s: float = -math.inf
     """When the latest failure ended."""
     is_paused: bool = False
@@ -280,10 +280,7 @@ class Requests:
         return all(self.answered[route] >= _MIN_BASELINE_ANSWERS for route in self.routes)
 
     def working(self) -> list[ServicePath]:
-        return [route for route in self.routes if 0 < self.answered[route] == self.good[route]]
-
-    def failed(self) -> list[ServicePath]:
-        return [route for route in self.routes if self.good[route] < self.answered[route]]
+        return [route for route in self.routes if self.answered[route] and not self.failures[route]]
 
 
 @contextmanager
@@ -314,9 +311,8 @@ def requesting(
                 **answer_fields(route, answer),
             )
             recorder.record(request, at_s=answer.sent_s, actor="client")
-            if outcome is not Outcome.FAILED:
-                requests.good[route] += 1
-            else:
+            if outcome is Outcome.FAILED:
+                requests.failures[route] += 1
                 requests.failed_s = answer.sent_s + answer.latency_s
             requests.answered[route] += 1
             if requests.is_paused:  # the relay's clients end with their line

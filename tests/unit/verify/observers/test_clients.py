@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import chain, cycle, repeat
 from typing import Any
@@ -116,7 +117,9 @@ def test_only_the_program_that_stays_broken_is_restarted_and_not_its_clients(
     sample.answer = replace_pod
     monkeypatch.setattr(requesting, "all_answers", answers)
     routes = routes_of(platform.inventory, platform.workloads, LiveOptions())
-    Reconnecting(platform, needs_of(platform)).await_programs(platform.recorder, platform.workloads, routes, ())
+    Reconnecting(platform, needs_of(platform)).await_programs(
+        platform.recorder, platform.workloads, routes, (), Counter()
+    )
     stuck = only(platform.recorder.history, ops.STUCK)
     assert [(each.target, each.outcome) for each in stuck] == [("Deployment shop/api", each) for each in expected]
     assert [path for method, path in sample.sent if method == "DELETE"] == [PODS.path("shop", "api-0")] * (
@@ -144,7 +147,7 @@ def test_one_good_answer_is_no_recovery(
     assert stuck_after_s or WorksAgain.all_in(history)
 
 
-@pytest.mark.parametrize(("per_s", "at_once"), [(15, 15), (5, 30), (5, 5), (2, 2)])
+@pytest.mark.parametrize(("per_s", "at_once"), [(15, 15), (5, 30), (5, 5), (4, 4)])
 def test_a_rate_limit_is_not_taken_for_dead_connections(monkeypatch, per_s, at_once):
     sample = Sample(shared=True)
 
@@ -159,7 +162,7 @@ def test_a_rate_limit_is_not_taken_for_dead_connections(monkeypatch, per_s, at_o
             else:
                 yield 503
 
-    history = _await_api(monkeypatch, sample, token_bucket())
+    history = _await_api(monkeypatch, sample, token_bucket(), others_per_s=2)
     assert WorksAgain.all_in(history)
     assert not Stuck.all_in(history)
 
@@ -187,18 +190,34 @@ def test_a_pod_that_restarts_during_the_wait_is_still_judged(monkeypatch, restar
     assert bool(WorksAgain.all_in(history)) == (not stuck_after_s)
 
 
-def _await_api(monkeypatch: pytest.MonkeyPatch, sample: Sample, statuses: Iterator[int]) -> Sequence[Observation]:
-    """Returns the history of waiting for a pod that answers with these statuses, after a drill in which it failed."""
+@pytest.mark.parametrize(("pool", "is_stuck"), [([200, 200, 500], True), ([200, 500, 200], True), ([200] * 3, False)])
+def test_a_dead_connection_that_only_the_drills_clients_get_is_found(monkeypatch, pool, is_stuck):
+    history = _await_api(monkeypatch, Sample(shared=True), cycle(pool), others_per_s=2)
+    assert (bool(Stuck.all_in(history)), bool(WorksAgain.all_in(history))) == (is_stuck, not is_stuck)
+
+
+def _await_api(
+    monkeypatch: pytest.MonkeyPatch, sample: Sample, statuses: Iterator[int], others_per_s: int = 0
+) -> Sequence[Observation]:
+    """Returns the history of waiting for a pod that answers with these statuses, after a drill in which it failed.
+
+    The drill's clients take ``others_per_s`` of the statuses.
+    """
     platform = sample.run(API, service("api", 80))
     sample.put(PODS, pod_of(API, 0, containerStatuses=[_RUNNING]))
+    routes = routes_of(platform.inventory, platform.workloads, LiveOptions())
+    failed_requests, others = Counter(routes), 0
 
     def answers(_relay: object, clients: Sequence[HttpClient], _clock: object) -> list[RequestOutcome]:
+        nonlocal others
+        while others < others_per_s * sample.time.at_s:
+            others += 1
+            failed_requests[routes[0]] += next(statuses) != 200
         return [RequestOutcome(0, 0, 0.0, 0.0, next(statuses), "", kept_alive=False, retried=False) for _ in clients]
 
     monkeypatch.setattr(requesting, "all_answers", answers)
-    routes = routes_of(platform.inventory, platform.workloads, LiveOptions())
     reconnecting = Reconnecting(platform, needs_of(platform))
-    reconnecting.await_programs(platform.recorder, platform.workloads, routes, (), have_failed=routes)
+    reconnecting.await_programs(platform.recorder, platform.workloads, routes, (), failed_requests)
     return platform.recorder.history
 
 

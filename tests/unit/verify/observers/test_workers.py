@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -69,7 +70,7 @@ class _Shop:
             workers.before_fault(turn)
         ended_s = self.sample.time.at_s
         self.sessions = lambda: after if self.sample.time.at_s >= ended_s + from_s else []
-        Reconnecting(platform, needs, workers).await_programs(platform.recorder, platform.workloads, (), ())
+        Reconnecting(platform, needs, workers).await_programs(platform.recorder, platform.workloads, (), (), Counter())
         workers.after_fault(turn, ())
         return self.recorded(ops.STUCK, ops.RECONNECTED)[:1]
 
