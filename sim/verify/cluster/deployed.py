@@ -226,7 +226,6 @@ class Deployed:
     def describe_failure(self, workload: Workload, cause: NotReadyCause) -> NotReady:
         """A cause as the history has it, with its container's log."""
         lines = self.log_lines(workload, cause.pod, cause.container, previous=cause.previous)
-        waited_s = self.recorder.clock.now_s() - self._waiting_since_s
         return NotReady(
             reason=cause.reason,
             message=self.message_of(workload, cause),
@@ -238,9 +237,20 @@ class Deployed:
             evidence=next(filter(NETWORK_ERROR.search, reversed(lines)), ""),
             contention=self.contention(self._waiting_since_s) if cause.may_be_a_time_out else (),
             lost_s=self.lost_s(self._waiting_since_s),
-            overdue_s=round(max(0.0, waited_s - cause.allowed_s * _ENOUGH_OF_A_WAIT), 1),
+            overdue_s=self._overdue_s(cause),
             accepted_host=cause.accepted_host,
         )
+
+    def _overdue_s(self, cause: NotReadyCause) -> float:
+        """Nothing is overdue in a run that others have left too little of the machine to make up for.
+
+        The cluster's own upkeep does not slow down with the rest, so a pod may then get next to nothing.
+        """
+        waited_s = self.recorder.clock.now_s() - self._waiting_since_s
+        own_s = waited_s - self.lost_s(self._waiting_since_s)
+        if own_s * _MAX_PATIENCE_FACTOR < waited_s:
+            return 0.0
+        return round(max(0.0, waited_s - cause.allowed_s * _ENOUGH_OF_A_WAIT), 1)
 
     def contention(self, from_s: float, to_s: float = math.inf) -> tuple[tuple[float, ...], ...]:
         """What the run lost to something outside it between these times of the clock, as an event has it."""

@@ -35,7 +35,7 @@ class NotReady(Timed):
     evidence: str
     """The last network error in its log."""
     overdue_s: float = 0.0
-    """For how long sim has waited beyond the time that it allows on a quiet machine."""
+    """For how long sim has waited beyond the time that it allows on a quiet machine; 0 on a swamped one."""
     accepted_host: str = ""
     """The Host header with which its failing probe's request succeeds."""
 

@@ -128,7 +128,10 @@ def test_a_failed_attempt_is_forgotten_once_its_job_completes(condition: str, ki
     assert {symptom.kind for symptom in symptoms} == kinds
 
 
-@pytest.mark.parametrize(("share", "status", "is_excused"), [(0.26, 503, False), (0.9, 503, True), (0.9, 400, False)])
+@pytest.mark.parametrize(
+    ("share", "status", "is_excused"),
+    [(0.26, 503, False), (0.6, 503, False), (0.68, 503, True), (0.9, 503, True), (0.9, 400, False)],
+)
 def test_a_wait_makes_up_for_contention_and_only_what_it_cannot_is_excused(share, status, is_excused) -> None:
     sample = Sample()
 
