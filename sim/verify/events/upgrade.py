@@ -212,3 +212,6 @@ class CostCompared(Event):
     requests: tuple[RequestCost, ...]
     old_memory_mib: float
     new_memory_mib: float
+    old_contention: tuple[tuple[float, ...], ...] = ()
+    new_contention: tuple[tuple[float, ...], ...] = ()
+    """The rows of a ``Contention``, while that version's requests were measured."""

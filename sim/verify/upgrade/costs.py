@@ -39,6 +39,7 @@ class PodCost:
     cpu_ms: dict[_Path, float] = field(default_factory=dict)
     """For one request."""
     memory_mib: float = 0.0
+    contention: tuple[tuple[float, ...], ...] = ()
 
     def read_memory(self) -> None:
         holdings = (running.group.holdings(()) for running in self.containers)
@@ -57,11 +58,13 @@ def measure_costs(platform: Deployed, options: LiveOptions, programs: Collection
     platform.say("measuring the CPU and memory of what has changed")
     routes = sorted(reachable_routes(platform, options), key=lambda route: (not route.is_named, route.probe))
     own_routes = {cost.workload.id: [each for each in routes if each.leads_to(cost.workload)] for cost in costs}
+    began_s = platform.recorder.clock.now_s()
     for index in range(_MAX_PATHS):
         turn = [(cost, own[index]) for cost in costs if index < len(own := own_routes[cost.workload.id])]
         _measure_requests(platform, turn)
     for cost in costs:
         cost.read_memory()
+        cost.contention = platform.contention(began_s)
     return {cost.workload.id: cost for cost in costs}
 
 
@@ -128,4 +131,6 @@ def compare_costs(old_platform: Deployed, old: Costs, new: Costs) -> Iterator[Co
                 requests=tuple(requests),
                 old_memory_mib=round(before.memory_mib, 1),
                 new_memory_mib=round(after.memory_mib, 1),
+                old_contention=before.contention,
+                new_contention=after.contention,
             )

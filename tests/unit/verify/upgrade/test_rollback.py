@@ -167,3 +167,29 @@ def test_only_a_clearly_higher_cost_is_a_warning(cpu_ms, memory_mib, outcome) ->
     (result,) = judge_costs([cost], Subjects(inventory_of(_WEB)))
 
     assert (result.status is Status.PASS, result.severity) == (outcome is Outcome.OK, Severity.WARNING)
+
+
+@pytest.mark.parametrize(
+    ("cpu_ms", "lost_shares", "status"),
+    [
+        pytest.param((1.4, 4.2), (0, 0), Status.FAIL, id="dearer on a quiet machine"),
+        pytest.param((1.4, 4.2), (0.3, 0.45), Status.UNKNOWN, id="other work may have made the new one dearer"),
+        pytest.param((1.6, 29.4), (0.3, 0.45), Status.FAIL, id="far dearer than other work explains"),
+        pytest.param((10, 15), (0.5, 0), Status.UNKNOWN, id="other work may have made the old one dearer"),
+        pytest.param((10, 11), (0.3, 0.3), Status.PASS, id="alike on a busy machine"),
+    ],
+)
+def test_other_work_on_the_machine_is_not_taken_for_a_versions_cost(cpu_ms, lost_shares, status) -> None:
+    cost = seen(
+        ops.COST,
+        _WEB,
+        requests=[{"path": "/", "old_cpu_ms": cpu_ms[0], "new_cpu_ms": cpu_ms[1]}],
+        old_memory_mib=50,
+        new_memory_mib=50,
+        old_contention=[[0, 5, lost_shares[0], 0, 0]],
+        new_contention=[[0, 5, lost_shares[1], 0, 0]],
+    )
+
+    (result,) = judge_costs([cost], Subjects(inventory_of(_WEB)))
+
+    assert (result.status, bool(result.shortage)) == (status, status is Status.UNKNOWN)

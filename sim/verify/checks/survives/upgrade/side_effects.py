@@ -7,11 +7,12 @@ from collections.abc import Iterator, Sequence
 from sim.facts import Facts
 from sim.history import Observation
 from sim.result import Details, Origin, Result, Rule, Severity, Step, measured
+from sim.support.contention import Contention
 from sim.support.wording import some
 from sim.verify.checks.predicted import side_effects as predicted
 from sim.verify.checks.predicted.upgrade import PREFIX
 from sim.verify.checks.subjects import Subjects
-from sim.verify.events.upgrade import CostCompared, Gone, Recreated, SettingsChanged
+from sim.verify.events.upgrade import CostCompared, Gone, Recreated, RequestCost, SettingsChanged
 
 REMOVES, OLD_SETTINGS = measured(predicted.REMOVES), measured(predicted.OLD_SETTINGS)
 RECREATES = measured(predicted.RECREATES)
@@ -53,17 +54,36 @@ def needs_more_memory(old_mib: float, new_mib: float) -> bool:
 
 def judge_costs(observations: Sequence[Observation], subjects: Subjects) -> Iterator[Result]:
     for cost in CostCompared.all_in(observations):
-        details: Details = {"place": subjects.place(cost.target), "origin": Origin.IMAGES}
-        dearer = [
-            f"{each.new_cpu_ms:.1f} ms of CPU for GET {each.path}, against {each.old_cpu_ms:.1f} ms"
-            for each in cost.requests
-            if each.new_cpu_ms >= max(each.old_cpu_ms * _CPU_FACTOR, each.old_cpu_ms + _MIN_CPU_MS)
-        ]
-        memory = f"{cost.new_memory_mib:.0f} MiB of memory, against {cost.old_memory_mib:.0f} MiB"
-        if needs_more_memory(cost.old_memory_mib, cost.new_memory_mib):
-            dearer.append(memory)
-        if dearer:
-            yield COSTS_MORE.failed(cost.target, f"A pod takes {dearer[0]} in the old version.", *dearer[1:], **details)
-        else:
-            cpu = f", and about as much CPU for {some([each.path for each in cost.requests])}" if cost.requests else ""
-            yield COSTS_MORE.passed(cost.target, f"A pod takes {memory} in the old version{cpu}.", **details)
+        yield _judge_cost(cost, {"place": subjects.place(cost.target), "origin": Origin.IMAGES})
+
+
+def _judge_cost(cost: CostCompared, details: Details) -> Result:
+    """Beside other work the same request takes more CPU time, so either side's may be as much too high as it lost."""
+    old, new = Contention.from_rows(cost.old_contention), Contention.from_rows(cost.new_contention)
+    dearer = [
+        _cpu_text(each) for each in cost.requests if _needs_more_cpu(each.old_cpu_ms, _least(each.new_cpu_ms, new))
+    ]
+    memory = f"{cost.new_memory_mib:.0f} MiB of memory, against {cost.old_memory_mib:.0f} MiB"
+    if needs_more_memory(cost.old_memory_mib, cost.new_memory_mib):
+        dearer.append(memory)
+    if dearer:
+        return COSTS_MORE.failed(cost.target, f"A pod takes {dearer[0]} in the old version.", *dearer[1:], **details)
+    for request in cost.requests:
+        if _needs_more_cpu(_least(request.old_cpu_ms, old), request.new_cpu_ms):
+            shortage = new.shortage() or old.shortage()
+            message = f"A pod takes {_cpu_text(request)} in the old version, but the machine was busy."
+            return COSTS_MORE.unknown(cost.target, message, shortage, **details | {"shortage": shortage})
+    cpu = f", and about as much CPU for {some([each.path for each in cost.requests])}" if cost.requests else ""
+    return COSTS_MORE.passed(cost.target, f"A pod takes {memory} in the old version{cpu}.", **details)
+
+
+def _needs_more_cpu(old_ms: float, new_ms: float) -> bool:
+    return new_ms >= max(old_ms * _CPU_FACTOR, old_ms + _MIN_CPU_MS)
+
+
+def _least(cpu_ms: float, contention: Contention) -> float:
+    return cpu_ms * (1 - contention.mean().lost_share) if contention.shortage() else cpu_ms
+
+
+def _cpu_text(request: RequestCost) -> str:
+    return f"{request.new_cpu_ms:.1f} ms of CPU for GET {request.path}, against {request.old_cpu_ms:.1f} ms"
