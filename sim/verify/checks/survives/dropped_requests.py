@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
 
@@ -20,8 +20,8 @@ from sim.verify.checks.outcome import not_checked
 from sim.verify.checks.predicted.readiness import EARLY_TRAFFIC
 from sim.verify.checks.subjects import Subjects
 from sim.verify.checks.survives.replacements import PodReplacement, replacement_in
-from sim.verify.checks.survives.requests import failures_in_words, how_it_failed
-from sim.verify.checks.survives.turns import all_needs, turns_in
+from sim.verify.checks.survives.requests import failed, failures_in_words, how_it_failed
+from sim.verify.checks.survives.turns import Turn, all_needs, turns_in
 from sim.verify.events.clients import FirstAnswer, RouteTried, ServiceRequest
 from sim.verify.events.drills import DrillSubject
 
@@ -78,16 +78,32 @@ def _drills(replacements: Sequence[PodReplacement]) -> tuple[str, ...]:
 
 def judge_dropped(observations: Sequence[Observation], inventory: Inventory) -> Iterator[Result]:
     subjects = Subjects(inventory)
-    by_program = _replacements_by_program(observations, subjects)
+    routine_turns = [turn for turn in turns_in(observations, inventory) if turn.facts.is_routine]
+    needs = all_needs(observations)
+    by_program = _replacements_by_program(routine_turns, needs, subjects)
     tried = RouteTried.all_in(observations)
     for workload in DrillSubject.all_in(observations):
         subject = workload.target
-        if replacements := by_program.get(subject):
-            details: Details = {"place": subjects.place(subject), "fidelity": workload.fidelity}
-            # Nobody is promised that a single pod always answers, and Prometheus scrapes pods past their Service.
-            if workload.wanted == 1 or _only_metrics_failed(replacements, inventory):
-                details["severity"] = Severity.WARNING
+        replacements = by_program.get(subject, [])
+        details: Details = {"place": subjects.place(subject), "fidelity": workload.fidelity}
+        # Nobody is promised that a single pod always answers, and Prometheus scrapes pods past their Service.
+        if workload.wanted == 1 or _only_metrics_failed(replacements, inventory):
+            details["severity"] = Severity.WARNING
+        if replacements:
             yield from _judge_program(subject, replacements, tried, details)
+        elif subject in needs:
+            yield from _without_baseline(subject, [turn for turn in routine_turns if subject in turn.hit], details)
+
+
+def _without_baseline(subject: str, turns: Sequence[Turn], details: Details) -> Iterator[Result]:
+    """UNKNOWN if all its paths failed just before each of these turns. On a busy machine the drill is then repeated."""
+    if not turns or any(turn.requests_to(subject) for turn in turns):
+        return
+    last = turns[-1]
+    if early := [request for request in failed(last.all_requests_to(subject)) if request.t_s < last.fault_s]:
+        why = undecided_by(last.end) if shortage_in(last.end) else not_checked(NotChecked.NO_BASELINE)
+        message = f"Not tested ({last.drill}): all its paths failed before the fault."
+        yield DROPPED.unknown(subject, message, failures_in_words(early), **details | why)
 
 
 def _judge_program(
@@ -119,13 +135,10 @@ def _missed_beside_probes(replacements: Sequence[PodReplacement], tried: Sequenc
 
 
 def _replacements_by_program(
-    observations: Sequence[Observation], subjects: Subjects
+    routine_turns: Sequence[Turn], needs: Mapping[str, set[str]], subjects: Subjects
 ) -> dict[str, list[PodReplacement]]:
-    needs = all_needs(observations)
     by_program: dict[str, list[PodReplacement]] = defaultdict(list)
-    for turn in turns_in(observations, subjects.inventory):
-        if not turn.facts.is_routine:
-            continue
+    for turn in routine_turns:
         for subject in turn.hit:
             if subject in needs and (replacement := replacement_in(turn, subject, needs[subject], subjects)):
                 by_program[subject].append(replacement)

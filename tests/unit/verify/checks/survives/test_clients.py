@@ -67,7 +67,7 @@ _UNREADY = pod("unready", 6, "web-1")
         (turn(_UNREADY, _ENDING), ""),
         (turn(pod("restarted", 9), _ENDING, request(9.8, "cut")), ""),
         (turn(_ENDING, request(9.8, "cut"), hit=(WEB, STORE)), ""),
-        (turn(_ENDING, request(9.8, "cut"), request(1.5, status=500)), ""),
+        (turn(_ENDING, request(9.8, "cut"), request(1.5, status=500)), "UNKNOWN"),
         (turn(_ENDING, request(9.8, "cut"), drill="outage"), ""),
     ],
 )
@@ -75,6 +75,14 @@ def test_only_what_the_replacement_of_a_pod_cost_is_a_dropped_request(
     history: list[Observation], expected: str
 ) -> None:
     assert outcomes(judge_dropped(history, SHOP), "requests-dropped") == [(expected, "web")] * bool(expected)
+
+
+def test_a_baseline_that_a_busy_machine_may_have_spoilt_calls_for_another_attempt() -> None:
+    (on_a_quiet_one,) = judge_dropped(turn(_ENDING, request(1.5, "timeout")), SHOP)
+    (on_a_busy_one,) = judge_dropped(turn(_ENDING, request(1.5, "timeout"), busy=BUSY), SHOP)
+    assert on_a_quiet_one.not_checked
+    assert not on_a_quiet_one.shortage
+    assert on_a_busy_one.shortage
 
 
 @pytest.mark.parametrize(("pod_name", "expected"), [("api-0", []), ("", [("error", "web")])])
