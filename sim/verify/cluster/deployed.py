@@ -242,7 +242,7 @@ class Deployed:
         )
 
     def _overdue_s(self, cause: NotReadyCause) -> float:
-        """Nothing is overdue in a run that others have left too little of the machine to make up for.
+        """How long the wait has overrun; 0 if contention took more of it than a longer wait makes up for.
 
         The cluster's own upkeep does not slow down with the rest, so a pod may then get next to nothing.
         """

@@ -63,10 +63,12 @@ class AnswerStreaks:
                 promising.append((workload, pod))
         if promising:
             self._burst(promising, in_doubt)
-        streaks = [(workload, pod, self._of(pod)) for workload, pod in pods]
-        return [
-            (workload, pod, streak) for workload, pod, streak in streaks if streak.failure and not streak.is_complete
-        ]
+        unrecovered = []
+        for workload, pod in pods:
+            streak = self._of(pod)
+            if streak.failure and not streak.is_complete:
+                unrecovered.append((workload, pod, streak))
+        return unrecovered
 
     def _count_clients_failures(self, pods: _Pods, routes: Sequence[ServicePath]) -> None:
         """Ends the slow streaks on routes that still fail the drill's clients.

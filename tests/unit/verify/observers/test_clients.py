@@ -196,6 +196,12 @@ def test_a_dead_connection_that_only_the_drills_clients_get_is_found(monkeypatch
     assert (bool(Stuck.all_in(history)), bool(WorksAgain.all_in(history))) == (is_stuck, not is_stuck)
 
 
+def test_a_hundred_stale_connections_that_each_fail_once_are_used_up(monkeypatch):
+    history = _await_api(monkeypatch, Sample(shared=True), chain([200, 500] * 100, repeat(200)), others_per_s=2)
+    assert WorksAgain.all_in(history)
+    assert not Stuck.all_in(history)
+
+
 def _await_api(
     monkeypatch: pytest.MonkeyPatch, sample: Sample, statuses: Iterator[int], others_per_s: int = 0
 ) -> Sequence[Observation]:

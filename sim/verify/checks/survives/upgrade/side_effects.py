@@ -58,18 +58,20 @@ def judge_costs(observations: Sequence[Observation], subjects: Subjects) -> Iter
 
 
 def _judge_cost(cost: CostCompared, details: Details) -> Result:
-    """Beside other work the same request takes more CPU time, so either side's may be as much too high as it lost."""
+    """UNKNOWN where contention may explain a rise in CPU time, or hide one."""
     old, new = Contention.from_rows(cost.old_contention), Contention.from_rows(cost.new_contention)
-    dearer = [
-        _cpu_text(each) for each in cost.requests if _needs_more_cpu(each.old_cpu_ms, _least(each.new_cpu_ms, new))
-    ]
+    dearer = []
+    for request in cost.requests:
+        least_new_ms = _quiet_cpu_ms(request.new_cpu_ms, new)
+        if _needs_more_cpu(request.old_cpu_ms, least_new_ms):
+            dearer.append(_cpu_text(request))
     memory = f"{cost.new_memory_mib:.0f} MiB of memory, against {cost.old_memory_mib:.0f} MiB"
     if needs_more_memory(cost.old_memory_mib, cost.new_memory_mib):
         dearer.append(memory)
     if dearer:
         return COSTS_MORE.failed(cost.target, f"A pod takes {dearer[0]} in the old version.", *dearer[1:], **details)
     for request in cost.requests:
-        if _needs_more_cpu(_least(request.old_cpu_ms, old), request.new_cpu_ms):
+        if _needs_more_cpu(_quiet_cpu_ms(request.old_cpu_ms, old), request.new_cpu_ms):
             shortage = new.shortage() or old.shortage()
             message = f"A pod takes {_cpu_text(request)} in the old version, but the machine was busy."
             return COSTS_MORE.unknown(cost.target, message, shortage, **details | {"shortage": shortage})
@@ -81,7 +83,8 @@ def _needs_more_cpu(old_ms: float, new_ms: float) -> bool:
     return new_ms >= max(old_ms * _CPU_FACTOR, old_ms + _MIN_CPU_MS)
 
 
-def _least(cpu_ms: float, contention: Contention) -> float:
+def _quiet_cpu_ms(cpu_ms: float, contention: Contention) -> float:
+    """The least that it may take on a quiet machine: beside other work, the same request takes more CPU time."""
     return cpu_ms * (1 - contention.mean().lost_share) if contention.shortage() else cpu_ms
 
 
