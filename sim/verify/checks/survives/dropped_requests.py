@@ -101,37 +101,41 @@ def _without_baseline(subject: str, turns: Sequence[Turn], details: Details) -> 
         return
     last = turns[-1]
     if early := [request for request in failed(last.all_requests_to(subject)) if request.t_s < last.fault_s]:
-        why = undecided_by(last.end) if shortage_in(last.end) else not_checked(NotChecked.NO_BASELINE)
         message = f"Not tested ({last.drill}): all its paths failed before the fault."
-        yield DROPPED.unknown(subject, message, failures_in_words(early), **details | why)
+        yield DROPPED.unknown(subject, message, failures_in_words(early), **details | _lost_baseline(last))
+
+
+def _lost_baseline(turn: Turn) -> Details:
+    """For paths that answered before the drills. If contention may be why they failed, the run cannot pass."""
+    return undecided_by(turn.end) if shortage_in(turn.end) else not_checked(NotChecked.NO_BASELINE)
 
 
 def _judge_program(
     subject: str, replacements: Sequence[PodReplacement], tried: Sequence[RouteTried], details: Details
 ) -> Iterator[Result]:
     missed = _missed_beside_probes(replacements, tried)
+    had_answered = any(route.is_ok for route in missed)
     for result in (*_judge_old_pods(subject, replacements, details), *_judge_new_pods(subject, replacements, details)):
         if result.status is not Status.PASS or not missed:
             yield result
         elif result.rule is DROPPED:
             message = "Only its probes' paths were tested: the others failed before the fault."
-            yield DROPPED.unknown(
-                subject, message, *missed, **details | not_checked(NotChecked.NO_BASELINE) | {"fix": _NAME_A_PATH}
-            )
+            why = _lost_baseline(replacements[-1].turn) if had_answered else not_checked(NotChecked.NO_BASELINE)
+            yield DROPPED.unknown(subject, message, *map(_first_try, missed), **details | why | {"fix": _NAME_A_PATH})
 
 
-def _missed_beside_probes(replacements: Sequence[PodReplacement], tried: Sequence[RouteTried]) -> list[str]:
+def _first_try(route: RouteTried) -> str:
+    return f"GET {route.path}: {'it had answered before the drills' if route.is_ok else how_it_failed(route)}"
+
+
+def _missed_beside_probes(replacements: Sequence[PodReplacement], tried: Sequence[RouteTried]) -> list[RouteTried]:
     """If only probes' paths were tested: the other paths of their ports, except those that answer with a 4xx status."""
     sent = [request for replacement in replacements for request in replacement.sent]
     if not all(request.probe for request in sent):
         return []
     ports = {(request.target, request.port) for request in sent}
     others = (route for route in tried if not route.probe and (route.target, route.port) in ports)
-    return [
-        f"GET {route.path}: {'it had answered before the drills' if route.is_ok else how_it_failed(route)}"
-        for route in others
-        if not HTTPStatus.BAD_REQUEST <= route.status < HTTPStatus.INTERNAL_SERVER_ERROR
-    ]
+    return [route for route in others if not HTTPStatus.BAD_REQUEST <= route.status < HTTPStatus.INTERNAL_SERVER_ERROR]
 
 
 def _replacements_by_program(

@@ -85,6 +85,18 @@ def test_a_baseline_that_a_busy_machine_may_have_spoilt_calls_for_another_attemp
     assert on_a_busy_one.shortage
 
 
+@pytest.mark.parametrize(
+    ("busy", "first_status", "is_undecided"), [(BUSY, 200, True), (0.0, 200, False), (BUSY, 500, False)]
+)
+def test_probes_alone_do_not_pass_a_run_if_contention_may_have_cost_the_other_paths(busy, first_status, is_undecided):
+    first_try = replace(request(0, status=first_status), op=ops.ROUTE)
+    probes = [request(at_s, path="/healthz", probe=True) for at_s in range(30)]
+    history = [first_try, *turn(_ENDING, request(1.5, "timeout"), *probes, busy=busy, good_requests=0)]
+    (result,) = judge_dropped(history, SHOP)
+    assert result.message.startswith("Only its probes' paths")
+    assert result.is_undecided is is_undecided
+
+
 @pytest.mark.parametrize(("pod_name", "expected"), [("api-0", []), ("", [("error", "web")])])
 def test_the_client_of_a_single_pod_is_not_blamed_while_that_is_replaced(pod_name: str, expected: list[Any]) -> None:
     api, to_api = API | {"kind": "StatefulSet"}, service("api", 80)
